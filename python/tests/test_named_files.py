@@ -79,7 +79,8 @@ def missing_functions(text: str) -> list[str]:
 
 
 def missing_targets(text: str) -> list[str]:
-    targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
+    rules = "".join((ROOT / file).read_text("utf-8") for file in ("Makefile", ".ci/setup.mk"))
+    targets = set(re.findall(r"^([a-z-]+):", rules, re.MULTILINE))
     return sorted(set(re.findall(r"`make (?:-s )?([a-z-]+)[^`]*`", text)) - targets)
 
 
