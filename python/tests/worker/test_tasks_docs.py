@@ -20,6 +20,7 @@ import structlog
 from pgbaton import Client, Counts, Worker, _assemble, task
 
 DOCS = _assemble.source_root() / "docs"
+SENTRY_2 = sentry_sdk.consts.VERSION.startswith("2.")
 Page = Callable[[str], ModuleType]
 
 
@@ -127,6 +128,18 @@ class Reports(sentry_sdk.Transport):
     def capture_envelope(self, envelope: Any) -> None:
         self.items += [item.payload.json for item in envelope.items]
 
+    def spans(self, name):
+        """The root spans of that name, in the shape of a Sentry 2 trace context."""
+        if SENTRY_2:
+            return [t["contexts"]["trace"] for t in self.items if t.get("transaction") == name]
+        spans = [span for batch in self.items for span in batch.get("items", [])]
+        return [
+            span | {"op": data["sentry.op"], "data": data}
+            for span in spans
+            if span.get("name") == name and span["is_segment"]
+            for data in [{key: typed["value"] for key, typed in span["attributes"].items()}]
+        ]
+
 
 def test_sentry_is_told_of_final_failures_and_traces_go_on(
     page: Page, client: Client, caplog: pytest.LogCaptureFixture
@@ -142,18 +155,21 @@ def test_sentry_is_told_of_final_failures_and_traces_go_on(
 
     worker.add(look)
     transport = Reports()
-    sentry_sdk.init("http://key@localhost/1", transport=transport, traces_sample_rate=1.0)
+    hooks.init_sentry("http://key@localhost/1", transport=transport, traces_sample_rate=1.0)
     try:
-        with sentry_sdk.start_transaction(name="request") as request:
+        start = sentry_sdk.start_transaction if SENTRY_2 else sentry_sdk.start_span
+        with start(name="request") as request:
             hooks.traced(look).enqueue(client, True)
         worker.run(burst=True)
+        sentry_sdk.flush()
     finally:
         sentry_sdk.init()
     events = [item for item in transport.items if item.get("type") != "transaction"]
     [event] = [item for item in events if "exception" in item]
     assert event["exception"]["values"][-1]["value"] == "no funds"
     assert event["extra"]["attempt"] == 2
-    attempts = [t for t in transport.items if t.get("transaction") == "look"]
-    assert len(attempts) == 2
-    assert {t["contexts"]["trace"]["trace_id"] for t in attempts} == {request.trace_id}
-    assert {t["contexts"]["trace"]["status"] for t in attempts} == {"internal_error"}
+    attempts = transport.spans("look")
+    assert sorted(span["data"]["messaging.message.retry.count"] for span in attempts) == [0, 1]
+    assert {(span["trace_id"], span["op"], span["status"]) for span in attempts} == {
+        (request.trace_id, "queue.process", "internal_error" if SENTRY_2 else "error")
+    }
