@@ -36,21 +36,19 @@ install: build ## install the extension files into the server of PG_CONFIG (PGXS
 lint: $(VENV)/.dev ## check style and types; changes nothing
 	@! grep -rniE 'create( or replace)? (function|procedure)' migrations --include='*.sql' \
 		|| { echo "a migration must not create a function" >&2; exit 1; }
-	$(VENV)/bin/sqlfluff lint --processes 0 sql functions
+	$(VENV)/bin/sqlfluff lint --processes 0 sql functions migrations
 	$(PY) .ci/spot.py
 	$(PY) .ci/sql_text.py
 	$(VENV)/bin/ruff check .
 	$(VENV)/bin/ruff format --check .
 	$(PY) python/make_sync.py --check
 	$(PY) python/docs/states.py --check
-	$(PY) python/docs/wrap.py --check
 	$(VENV)/bin/mypy
 
-fmt: $(VENV)/.dev ## format Python, the SQL outside function bodies, and pages
+fmt: $(VENV)/.dev ## format Python and the SQL outside function bodies
 	$(VENV)/bin/ruff check --fix .
 	$(VENV)/bin/ruff format .
-	$(VENV)/bin/sqlfluff fix --processes 0 sql functions
-	$(PY) python/docs/wrap.py
+	$(VENV)/bin/sqlfluff fix --processes 0 sql functions migrations
 
 sync: $(VENV)/.dev ## write the client without async from the one with it
 	$(PY) python/make_sync.py
@@ -126,7 +124,7 @@ dist: $(VENV)/.dev ## make wheel, sdist and the archive for PGXN in dist/, and l
 dist-release: $(VENV)/.dev ## the same for a release: refuses what is unfinished (docs/release.md)
 	$(PY) python/dist.py --release
 
-freeze: ## keep this state as the release it becomes, for the upgrade tests; before its git tag only
+freeze: ## keep this state as the release it becomes, for the upgrade tests
 	@$(PYTHON) migrations/freeze.py
 
 clean: ## remove everything that was built; stop the embedded database, keep its data

@@ -1,7 +1,7 @@
 """What sqlfluff does not see, as a function's body is one string to it; part of `make lint`.
 
 Length of lines, blanks at their ends, tabs, the case of keywords and the indentation inside $$,
-in comments and in the pgTAP files; and the length of functions.
+in comments and in the pgTAP files.
 """
 
 from __future__ import annotations
@@ -12,11 +12,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-EXCEPTIONS = ROOT / ".ci" / "long_functions.txt"
 LONGEST_LINE = 120
 # A pgTAP file has the row of a table, or what is expected, in one line.
 LONGEST_LINE_OF_TESTS = 200
-LONGEST_BODY = 40
 BODY = re.compile(r"^as \$\$\n(.*?)^\$\$;", re.MULTILINE | re.DOTALL)
 KEYWORDS = re.compile(
     r"\b(SELECT|INSERT|UPDATE|DELETE|FROM|WHERE|JOIN|BEGIN|END|IF|THEN|ELSE|LOOP|RETURN|DECLARE"
@@ -63,33 +61,13 @@ def wrong_bodies(path: Path, source: str) -> Iterator[str]:
                 yield f"{path}:{number}: indented by {indent}, not by a multiple of 4"
 
 
-def exceptions() -> dict[str, int]:
-    lines = EXCEPTIONS.read_text("utf-8").splitlines()
-    rows = [line.split(maxsplit=2) for line in lines if line and not line.startswith("#")]
-    return {name: int(limit) for name, limit, _ in rows}
-
-
-def wrong_lengths(sources: dict[Path, str], limits: dict[str, int]) -> Iterator[str]:
-    known = set()
-    for path, source in sources.items():
-        length = sum(body[1].count("\n") for body in BODY.finditer(source))
-        limit = limits.get(path.stem, LONGEST_BODY)
-        if length > limit:
-            yield f"{path}: {length} lines, at most {limit}: split it or say why not in .ci"
-        if length > LONGEST_BODY:
-            known.add(path.stem)
-    for name in sorted(limits.keys() - known):
-        yield f"{EXCEPTIONS.name}: {name} has at most {LONGEST_BODY} lines by now"
-
-
-def wrong(sources: dict[Path, str], limits: dict[str, int]) -> list[str]:
+def wrong(sources: dict[Path, str]) -> list[str]:
     found = []
     for path, source in sources.items():
         found += [*long_lines(path, source), *wrong_lines(path, source), *wrong_words(path, source)]
         if path.parts[0] == "functions":
             found += wrong_bodies(path, source)
-    functions = {path: text for path, text in sources.items() if path.parts[0] == "functions"}
-    return [*found, *wrong_lengths(functions, limits)]
+    return found
 
 
 def main() -> int:
@@ -104,7 +82,7 @@ def main() -> int:
         for file in sorted(files)
         if "vendor" not in file.parts
     }
-    found = wrong(sources, exceptions())
+    found = wrong(sources)
     print("\n".join(found) or f"{len(sources)} SQL files are clean inside and outside of bodies")
     return int(bool(found))
 

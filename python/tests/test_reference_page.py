@@ -16,5 +16,4 @@ def test_it_is_current(db: Session, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(str(ROOT / "python" / "docs"))
     page = importlib.import_module("reference").page(db.conn)
     written = (ROOT / "docs" / "reference.md").read_text("utf-8")
-    # Its lines are wrapped by python/docs/wrap.py.
-    assert written.split() == page.split(), "run `make docs` and `make fmt`"
+    assert written.split() == page.split(), "run `make docs`"

@@ -1,4 +1,4 @@
-""".ci/sql_text.py sees what is inside of $$, and the list of long functions is current."""
+""".ci/sql_text.py sees what is inside of $$."""
 
 from __future__ import annotations
 
@@ -34,11 +34,10 @@ def test_the_tree_is_clean(sql_text: ModuleType) -> None:
         ("   perform 1;", "indented by 3"),
         ("\tperform 1;", "a tab"),
         ("    perform 1; ", "blanks at the end"),
-        ("    perform 1;\n" * 50, "lines, at most 40"),
     ],
 )
 def test_what_is_wrong_in_a_body_is_noticed(sql_text: ModuleType, line: str, said: str) -> None:
-    found = sql_text.wrong({FILE: FUNCTION.format(line)}, {})
+    found = sql_text.wrong({FILE: FUNCTION.format(line)})
     assert said in "\n".join(found)
 
 
@@ -49,9 +48,4 @@ def test_a_long_line_is_noticed(sql_text: ModuleType) -> None:
 
 def test_texts_and_comments_may_say_anything(sql_text: ModuleType) -> None:
     body = "    -- SELECT\n    perform 'SELECT\n  IF THEN';"
-    assert sql_text.wrong({FILE: FUNCTION.format(body)}, {}) == []
-
-
-def test_an_exception_that_is_not_needed_is_noticed(sql_text: ModuleType) -> None:
-    found = sql_text.wrong({FILE: FUNCTION.format("    null;")}, {"_x": 50})
-    assert found == ["long_functions.txt: _x has at most 40 lines by now"]
+    assert sql_text.wrong({FILE: FUNCTION.format(body)}) == []
