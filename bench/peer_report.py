@@ -1,4 +1,4 @@
-"""What bench/peers.py found: medians, goals, Markdown tables."""
+"""What bench/peers.py found: medians, ratios, Markdown tables."""
 
 from __future__ import annotations
 
@@ -88,31 +88,15 @@ class Results:
         return max(known) if known else None
 
 
-# Goals
-
-
-class Goal(NamedTuple):
-    """A ratio or a figure of the run, None if not measured, and what it should be."""
-
-    text: str
-    value: float | None
-    limit: float
-    is_least: bool = True  # else at most
-
-    @property
-    def verdict(self) -> str:
-        if self.value is None:
-            return "not measured"
-        reached = self.value >= self.limit if self.is_least else self.value <= self.limit
-        return "reached" if reached else "missed"
+# Ratios
 
 
 def ratio(a: float | None, b: float | None) -> float | None:
     return None if a is None or not b else a / b
 
 
-def goals_of(results: Results, queues: dict[str, type[Queue]]) -> list[Goal]:
-    """The goals of the project, each from medians of this run."""
+def ratios_of(results: Results, queues: dict[str, type[Queue]]) -> dict[str, float]:
+    """Ratios and per-job costs from the medians of one run, omitting what was not measured."""
     peers = [name for name in queues if name != OURS]
     with_states = [name for name in peers if queues[name].keeps_states]
     strict = [name for name in peers if queues[name].order == "strict"]
@@ -122,11 +106,6 @@ def goals_of(results: Results, queues: dict[str, type[Queue]]) -> list[Goal]:
 
     def against(workload: str, names: Sequence[str], ours: str = OURS) -> float | None:
         return ratio(rate(workload, ours), results.best(workload, names))
-
-    def beside(
-        text: str, workload: str, names: Sequence[str], limit: float, ours: str = OURS
-    ) -> Goal:
-        return Goal(text, against(workload, names, ours), limit)
 
     def figure(workload: str, *path: str) -> float | None:
         return results.median(workload, OURS, *path)
@@ -145,103 +124,61 @@ def goals_of(results: Results, queues: dict[str, type[Queue]]) -> list[Goal]:
     p99, cpu = "latency_p99_ms", "server_cpu_us_per_job"
     first, last = "latency_p95_ms_first_stretch", "latency_p95_ms_last_stretch"
 
-    def claim_beside(name: str, crowd: str) -> Goal:
-        with_crowd, without = claim(f"{name}_with"), claim(f"{name}_without")
-        return Goal(f"claim beside {crowd}", ratio(with_crowd, without), 1.1, False)
+    def claim_with(name: str) -> float | None:
+        return ratio(claim(f"{name}_with"), claim(f"{name}_without"))
 
-    def stays_flat(kind: str, what: str) -> Goal:
-        measured = ratio(
-            figure(f"held_snapshot{kind}", last), figure(f"held_snapshot{kind}", first)
-        )
-        return Goal(f"held snapshot, {what}: p95 last / first", measured, 1.2, False)
+    def growth(workload: str) -> float | None:
+        return ratio(figure(workload, last), figure(workload, first))
 
     packages = [name for name in peers if name != TEXTBOOK]
     states = [name for name in with_states if name != TEXTBOOK]
     textbook = [TEXTBOOK]
-    return [
-        *(
-            goal
-            for batch, package, table_ in ((1, 1.2, 1.0), (10, 1.5, 1.4))
-            for goal in (
-                beside(
-                    f"b={batch}, one call / best package",
-                    f"drain_b{batch}",
-                    packages,
-                    package,
-                    IN_ONE_CALL,
-                ),
-                beside(
-                    f"b={batch}, one call / textbook",
-                    f"drain_b{batch}",
-                    textbook,
-                    table_,
-                    IN_ONE_CALL,
-                ),
-            )
+    keyed = rate("keyed_10k_x_10")
+    ratios = {
+        "b=1, one call / best package": against("drain_b1", packages, IN_ONE_CALL),
+        "b=1, one call / textbook": against("drain_b1", textbook, IN_ONE_CALL),
+        "b=10, one call / best package": against("drain_b10", packages, IN_ONE_CALL),
+        "b=10, one call / textbook": against("drain_b10", textbook, IN_ONE_CALL),
+        "b=1, two calls / best package": against("drain_b1", packages),
+        "b=10, two calls / best package": against("drain_b10", packages),
+        "b=100 / best package with states": against("drain_b100", states),
+        "b=100 / PgQ": against("drain_b100", ["pgq"]),
+        "b=500 / best package with states": against("drain_b500", states),
+        "b=500 / PgQ": against("drain_b500", ["pgq"]),
+        "singly enqueued, b=100 / best package": against("drain_single", states),
+        "singly enqueued, b=100 / textbook": against("drain_single", textbook),
+        "b=100: server CPU µs a job": figure("drain_b100", cpu),
+        "b=100, one consumer: server CPU µs a job": figure("drain_b100_1_consumers", cpu),
+        "bulk enqueue / best": against("enqueue_bulk", peers),
+        "bulk enqueue / COPY": against("enqueue_bulk", ["COPY"]),
+        "single enqueue / PgQ": against("enqueue_one", ["pgq"]),
+        "single enqueue / best package with states": against("enqueue_one", states),
+        "acknowledging one by one / textbook": against("ack_singly", textbook),
+        "steady p99 / best": ratio(figure("steady", p99), least("steady", peers, p99)),
+        "wake-up p50 ms": figure("wake_up", "wake_p50_ms"),
+        "held snapshot, without keys: p95 last / first": growth("held_snapshot"),
+        "held snapshot, with keys: p95 last / first": growth("held_snapshot_keyed"),
+        "claim time at 1M / 10k": ratio(claim("backlog_1M"), claim("backlog_10k")),
+        "claim time at 10M / 10k": ratio(claim("backlog_10M"), claim("backlog_10k")),
+        "claim time with / without jobs scheduled far ahead": claim_with("scheduled"),
+        "claim time with / without dead letters": claim_with("dead_letters"),
+        "claim time with / without a hot key's waiting jobs": claim_with("hot_key_waiting"),
+        "10k keys x 10 / best strict peer": against("keyed_10k_x_10", strict),
+        "10k keys x 10 / singly enqueued without keys": ratio(keyed, rate("drain_single")),
+        "time for other keys with / without a hot key": ratio(
+            figure("hot_key", "seconds"), figure("no_hot_key", "seconds")
         ),
-        beside("b=1, two calls / best package", "drain_b1", packages, 0.85),
-        beside("b=10, two calls / best package", "drain_b10", packages, 1),
-        beside("b=100 / best package with states", "drain_b100", states, 2),
-        beside("b=100 / PgQ", "drain_b100", ["pgq"], 1),
-        beside("b=500 / best package with states", "drain_b500", states, 2.5),
-        beside("b=500 / PgQ", "drain_b500", ["pgq"], 0.9),
-        beside("singly enqueued, b=100 / best package", "drain_single", states, 1.5),
-        beside("singly enqueued, b=100 / textbook", "drain_single", textbook, 1.1),
-        Goal("b=100: server CPU µs a job", figure("drain_b100", cpu), 10, False),
-        Goal(
-            "b=100, one consumer: server CPU µs a job",
-            figure("drain_b100_1_consumers", cpu),
-            10,
-            False,
+        "many keys x 1 / few keys x 100": ratio(rate("keyed_many_x_1"), rate("keyed_10k_x_many")),
+        "key_limit 8 / in order per key": ratio(rate("keyed_10k_x_10", KEY_LIMIT), keyed),
+        "max_running 4, 16 consumers / no limit, 4 consumers": ratio(
+            rate("max_running_4"), rate("no_limit_4_consumers")
         ),
-        beside("bulk enqueue / best", "enqueue_bulk", peers, 1.5),
-        beside("bulk enqueue / COPY", "enqueue_bulk", ["COPY"], 0.7),
-        beside("single enqueue / PgQ", "enqueue_one", ["pgq"], 0.9),
-        beside("single enqueue / best package with states", "enqueue_one", states, 1.2),
-        beside("acknowledging one by one / textbook", "ack_singly", textbook, 0.9),
-        Goal(
-            "steady p99 / best", ratio(figure("steady", p99), least("steady", peers, p99)), 1, False
-        ),
-        Goal("wake-up p50 ms", figure("wake_up", "wake_p50_ms"), 2, False),
-        stays_flat("", "without keys"),
-        stays_flat("_keyed", "with keys"),
-        Goal("claim at 1M / 10k", ratio(claim("backlog_1M"), claim("backlog_10k")), 1.2, False),
-        Goal("claim at 10M / 10k", ratio(claim("backlog_10M"), claim("backlog_10k")), 1.2, False),
-        claim_beside("scheduled", "jobs scheduled far ahead"),
-        claim_beside("dead_letters", "dead letters"),
-        claim_beside("hot_key_waiting", "a hot key's waiting jobs"),
-        beside("10k keys x 10 / best strict peer", "keyed_10k_x_10", strict, 12),
-        Goal(
-            "10k keys x 10 / singly enqueued without keys",
-            ratio(rate("keyed_10k_x_10"), rate("drain_single")),
-            0.45,
-        ),
-        Goal(
-            "others beside a hot key: time / without it",
-            ratio(figure("hot_key", "seconds"), figure("no_hot_key", "seconds")),
-            1.1,
-            False,
-        ),
-        Goal(
-            "many keys x 1 / few keys x 100",
-            ratio(rate("keyed_many_x_1"), rate("keyed_10k_x_many")),
-            0.7,
-        ),
-        Goal(
-            "key_limit 8 / in order per key",
-            ratio(rate("keyed_10k_x_10", KEY_LIMIT), rate("keyed_10k_x_10")),
-            0.8,
-        ),
-        Goal(
-            "max_running 4, 16 consumers / no limit, 4 consumers",
-            ratio(rate("max_running_4"), rate("no_limit_4_consumers")),
-            0.7,
-        ),
-        beside("max_running 4 / best package that has it", "max_running_4", packages, 1),
-        Goal("WAL bytes a life, bulk", life("enqueue_bulk", "drain_b100"), 400, False),
-        Goal("WAL bytes a life, single", life("enqueue_one", "drain_single"), 800, False),
-        Goal("WAL bytes a life, keyed", life("enqueue_keyed", "keyed_10k_x_10"), 1500, False),
-    ]
+        "max_running 4 / best package that has it": against("max_running_4", packages),
+        "total WAL bytes per job, bulk": life("enqueue_bulk", "drain_b100"),
+        "total WAL bytes per job, single": life("enqueue_one", "drain_single"),
+        "total WAL bytes per job, keyed": life("enqueue_keyed", "keyed_10k_x_10"),
+    }
+    return {name: value for name, value in ratios.items() if value is not None}
 
 
 # Output
@@ -323,7 +260,7 @@ def details_table(
     return table(["", "", *(name for name, _, _ in columns)], rows)
 
 
-def markdown(report: dict[str, Any], results: Results, goals: list[Goal]) -> str:
+def markdown(report: dict[str, Any], results: Results, ratios: dict[str, float]) -> str:
     names = list(dict.fromkeys(key.workload for key in results.runs))
     drains = [name for name in names if name.startswith("drain")]
     enqueues = [name for name in names if name.startswith("enqueue")]
@@ -339,21 +276,7 @@ def markdown(report: dict[str, Any], results: Results, goals: list[Goal]) -> str
             if results.failures
             else []
         ),
-        (
-            "Goals",
-            table(
-                ["goal", "asked", "measured", ""],
-                [
-                    [
-                        goal.text,
-                        f"{'≥' if goal.is_least else '≤'} {goal.limit:,.2f}".removesuffix(".00"),
-                        number(goal.value, 2),
-                        goal.verdict,
-                    ]
-                    for goal in goals
-                ],
-            ),
-        ),
+        ("Ratios", table(["measure", "value"], [[k, number(v, 2)] for k, v in ratios.items()])),
         ("Enqueue", rates_table(results, enqueues)),
         ("Drain and acknowledge", rates_table(results, [*drains, "ack_singly"])),
         ("Keys", rates_table(results, keys)),

@@ -40,7 +40,7 @@ from harness import (
     enqueue,
     steady,
 )
-from peer_report import Results, goals_of, markdown, write_docs
+from peer_report import Results, markdown, ratios_of, write_docs
 from queues import QUEUES
 from queues.base import CHUNK, Connection, Queue
 from queues.node_peers import MODULES, NodeQueue
@@ -513,7 +513,7 @@ def main() -> int:
         options.json.parent.mkdir(parents=True, exist_ok=True)
         options.json.write_text(json.dumps(report, indent=1, ensure_ascii=False))
     results = Results.of(report)
-    text = markdown(report, results, goals_of(results, QUEUES))
+    text = markdown(report, results, ratios_of(results, QUEUES))
     print(text)
     if options.write_docs:
         write_docs(ROOT / "docs" / "performance.md", text)
@@ -562,9 +562,7 @@ def measured(options: argparse.Namespace, before: dict[str, Any]) -> dict[str, A
     return {
         "summaries": summaries,
         "queues": [[queue.name, queue.version, queue.settings] for queue in queues + variants],
-        "goals": [
-            {**goal._asdict(), "verdict": goal.verdict} for goal in goals_of(results, QUEUES)
-        ],
+        "ratios": ratios_of(results, QUEUES),
         "failures": results.failures,
         "runs": [
             {"workload": key.workload, "queue": key.queue, "runs": runs}

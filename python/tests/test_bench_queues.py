@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 from uuid import uuid4
 
 import psycopg
@@ -19,7 +18,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "bench"))
 
 import charts
 from harness import Batch, Fill, Run, curve_of, drain, enqueue_all, payload, verify_order
-from peer_report import Goal, Results, goals_of
+from peer_report import Results, markdown, ratios_of
 from queues import QUEUES
 from queues.base import Consumer, Queue
 from queues.own import Pgbaton, PgbatonInOneCall, PgbatonKeyLimit
@@ -133,25 +132,17 @@ def test_payloads_are_the_size_that_is_promised() -> None:
     assert json.loads(payload(7, 1.5))["i"] == 7
 
 
-def goal(name: str, change: Callable[[Results], Any]) -> Goal:
+def test_the_report_has_ratios_of_the_medians_that_were_measured() -> None:
     results = Results()
-    change(results)
-    (found,) = [goal for goal in goals_of(results, QUEUES) if goal.text == name]
-    return found
+    for seconds in (1.0, 2.0, 100.0):
+        results.add("drain_b10", "pgbaton", Run(3000, seconds))
+        results.add("drain_b10", "pg-boss", Run(1000, 2.0))
+        results.add("drain_b10", "textbook", Run(2000, seconds))
 
-
-def test_goals_are_ratios_of_the_medians_of_the_run() -> None:
-    def both(results: Results) -> None:
-        for seconds in (1.0, 2.0, 100.0):
-            results.add("drain_b10", "pgbaton", Run(3000, seconds))
-            results.add("drain_b10", "pg-boss", Run(1000, seconds))
-            results.add("drain_b10", "textbook", Run(2000, seconds))
-
-    name = "b=10, two calls / best package"
-    assert goal(name, both) == Goal(name, 3.0, 1)
-    assert goal(name, both).verdict == "reached"
-    assert goal(name, lambda results: None).verdict == "not measured"
-    assert Goal("a", 1.4, 1.5).verdict == Goal("a", 1.6, 1.5, is_least=False).verdict == "missed"
+    ratios = ratios_of(results, QUEUES)
+    assert ratios == {"b=10, two calls / best package": 3.0}
+    text = markdown({"summaries": [], "queues": []}, results, ratios)
+    assert "| b=10, two calls / best package | 3.00 |" in text
 
 
 def test_a_report_keeps_what_is_not_measured_anew() -> None:
