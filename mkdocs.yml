@@ -78,7 +78,7 @@ nav:
   - Operations:
       - Install, upgrade, back up: operations.md
       - At 3 a.m.: troubleshooting.md
-      - Tasks of an operator: operator-tasks.md
+      - Operator tasks: operator-tasks.md
   - Reference:
       - SQL functions: reference.md
       - Command line: cli.md
@@ -86,11 +86,11 @@ nav:
       - Python, results and errors: python-results.md
       - States of a job: states.md
       - Errors: errors.md
+      - Glossary: glossary.md
   - Background:
       - Guarantees: guarantees.md
       - Performance: performance.md
       - Beside other queues: comparison.md
-      - Specifications: specifications.md
       - Design notes: design-notes.md
       - Logs:
           - Design: design-log.md

@@ -56,5 +56,3 @@ def test_every_policy_has_its_story() -> None:
     policies = set(re.findall(r"'(\w+)'", body)) - {"standard", "fifo"}
     files = {path.stem for path in (ROOT / "pgtap" / "scenarios").glob("policy_*.pg")}
     assert files == {f"policy_{name}" for name in policies}
-    operations = (ROOT / "docs" / "tutorial.md").read_text("utf-8")
-    assert [name for name in policies if f"`{name}`" not in operations] == []

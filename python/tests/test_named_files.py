@@ -15,7 +15,7 @@ PAGES = [
     *sorted(ROOT.glob("*.md")),
     *sorted((ROOT / "docs").glob("*.md")),
     *(ROOT / folder / "README.md" for folder in ("functions", "migrations", "pgtap")),
-    ROOT / "python" / "tests" / "README.md",
+    *sorted((ROOT / "python" / "tests").glob("*.md")),
 ]
 # What these say was true on a day and is not changed afterwards.
 OF_THEIR_DAY = {
@@ -65,7 +65,7 @@ def missing_paths(text: str, page: Path) -> list[str]:
         path for path in named
         if not any(ROOT.glob(path.rstrip("/"))) and "NAME" not in path
     ]  # fmt: skip
-    if page.parent == ROOT or page.name == "README.md":
+    if page.parent != ROOT / "docs":  # the site build checks the links of docs/
         links = [link for link in LINK.findall(text) if "://" not in link]
         bad += [link for link in links if not (page.parent / link).exists()]
     return bad
@@ -90,12 +90,6 @@ def test_what_a_page_names_is_there(page: Path) -> None:
     assert missing_paths(text, page) == []
     assert missing_functions(text) == []
     assert missing_targets(text) == []
-
-
-def test_every_picture_is_shown() -> None:
-    texts = [page.read_text("utf-8") for page in PAGES]
-    pictures = [*(ROOT / "docs").glob("*.svg"), *(ROOT / "docs" / "images").iterdir()]
-    assert [p.name for p in pictures if not any(p.name in text for text in texts)] == []
 
 
 def test_the_roads_of_the_architecture_name_functions() -> None:

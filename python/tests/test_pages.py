@@ -123,39 +123,29 @@ def test_the_sql_of_the_readme(dsn: str) -> None:
         assert "waits behind job 1" in out
 
 
-@pytest.mark.parametrize(
-    ("number", "queue", "said"),
-    [(0, "orders", "order-1 paid\n"), (1, "shipping", "order 17 goes by mail\n")],
-)
-def test_the_python_of_the_readme(
-    dsn: str, capsys: pytest.CaptureFixture[str], number: int, queue: str, said: str
-) -> None:
-    """The third example is one of Spark, which runs where the page of Spark does."""
-    example = blocks("README.md", "python")[number]
+def test_the_python_of_the_readme(dsn: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """The second example needs Spark and runs in spark/test_spark_pages.py."""
+    example, _ = blocks("README.md", "python")
     names: dict[str, Any] = {}
     code = compile(example.replace(SHOP, dsn), "README.md", "exec", dont_inherit=True)
     working = threading.Thread(target=exec, args=(code, names))
     working.start()
     with Client(dsn) as client:
-        wait_until(lambda: "worker" in names and has_completed(client, queue))
+        wait_until(lambda: "worker" in names and has_completed(client, "shipping"))
     names["worker"].stop()
     working.join(60)
     assert not working.is_alive()
-    assert capsys.readouterr().out == said
+    assert capsys.readouterr().out == "order 17 goes by mail\n"
 
 
-def test_the_http_of_the_readme(dsn: str) -> None:
-    *_, example = blocks("README.md", "sh")
-    serve, *calls = shell_lines(example)
-    port = free_port()
-    with program(serve.removesuffix(" &").replace('"$DSN"', f"'{dsn}'") + f" --port {port}"):
-        wait_until(lambda: answers(f"http://localhost:{port}/"))
-        said = [
-            bash(call.replace("curl localhost:8000", f"curl -sS localhost:{port}"))
-            for call in calls
-        ]
-    assert said[0].startswith('{"ok":true,"id":')
-    assert '"value":{"to":"ann"}' in said[1]
+def test_the_installation_of_the_readme(dsn: str) -> None:
+    [install] = shell_lines("".join(blocks("README.md", "sh")))
+    with psycopg.connect(dsn) as conn:
+        conn.execute("drop schema pgbaton cascade")
+    bash(f"DSN='{dsn}'; {Path(sys.executable).parent}/{install}")
+    with Client(dsn) as client:
+        client.create_queue("mail")
+        assert client.enqueue_job("mail") == 1
 
 
 def test_the_http_of_the_guide(dsn: str) -> None:
