@@ -92,10 +92,7 @@ nav:
       - Performance: performance.md
       - Beside other queues: comparison.md
       - Design notes: design-notes.md
-      - Logs:
-          - Design: design-log.md
-          - Performance: performance-log.md
-          - Spark: spark-log.md
+      - Spark log: spark-log.md
   - Project:
       - Architecture: architecture.md
       - Contributing: contributing.md

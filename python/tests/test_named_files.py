@@ -17,14 +17,8 @@ PAGES = [
     *(ROOT / folder / "README.md" for folder in ("functions", "migrations", "pgtap")),
     *sorted((ROOT / "python" / "tests").glob("*.md")),
 ]
-# What these say was true on a day and is not changed afterwards.
-OF_THEIR_DAY = {
-    "CHANGELOG.md",
-    "design-log.md",
-    "performance-log.md",
-    "spark-log.md",
-}
-OF_TODAY = [page for page in PAGES if page.name not in OF_THEIR_DAY]
+# The changelog may name files of earlier releases.
+OF_TODAY = [page for page in PAGES if page.name != "CHANGELOG.md"]
 FOLDERS = {path.name for path in ROOT.iterdir() if path.is_dir()} - {"build", "dist"} | {".ci"}
 CODE = re.compile(r"`([^`\n]+)`")
 LINK = re.compile(r"\]\(([^)\s#]+)(?:#[^)\s]*)?\)")
