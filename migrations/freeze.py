@@ -3,13 +3,12 @@
 
 Writes python/tests/upgrade/releases/VERSION.tar.xz, the package with its SQL as a wheel has it, and
 notes VERSION in releases.txt. VERSION is the one of sql/pgbaton.control without ".dev". May be
-repeated until the release has its git tag. Needs only the standard library.
+repeated until the release commit lands. Needs only the standard library.
 """
 
 from __future__ import annotations
 
 import io
-import subprocess
 import sys
 import tarfile
 from pathlib import Path
@@ -34,10 +33,6 @@ import _assemble  # noqa: E402
 def freeze() -> Path:
     built_as = _assemble.version(ROOT)
     release = built_as.split(".dev")[0]
-    tag = ["git", "-C", str(ROOT), "tag", "--list", f"v{release}"]
-    if subprocess.run(tag, capture_output=True, text=True, check=True).stdout:
-        sys.exit(f"v{release} is tagged: what is released stays as it is")
-
     ARCHIVES.mkdir(parents=True, exist_ok=True)
     archive = ARCHIVES / f"{release}.tar.xz"
     with tarfile.open(archive, "w:xz", preset=9) as tar:

@@ -102,7 +102,7 @@ def is_frozen_as_it_is(version: str) -> bool:
         kept = {name: file.read() for name, file in frozen.items() if file is not None}
     here = {name: file.read_bytes() for name, file in freeze.members().items()}
     control = "pgbaton/_sql/sql/pgbaton.control"
-    here[control] = here[control].replace(f"'{version}.dev0'".encode(), f"'{version}'".encode())
+    here[control] = re.sub(rb"\.dev\d+'", b"'", here[control])
     return kept == here
 
 

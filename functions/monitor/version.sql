@@ -2,6 +2,7 @@ create or replace function pgbaton.version()
 returns text
 language sql immutable parallel safe security definer
 set search_path = pg_catalog, pg_temp
-as $$ select '@version@' $$;
+-- Installers read this body from the catalog: unlike a comment, it survives every dump.
+as $$ select '@version@' /* build @build@ */ $$;
 comment on function pgbaton.version() is
 'Version of the installed pgbaton.';

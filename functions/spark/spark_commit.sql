@@ -15,6 +15,7 @@ declare
     end;
     v_rows bigint;
     v_data text;
+    v_format_1_jobs bigint;
     v_name text;
     v_queue pgbaton.queue;
     v_names text[];
@@ -44,6 +45,8 @@ begin
     from pgbaton.spark_chunk as c where c.attempt = any (attempts);
 
     perform pgbaton._begin_run(run_id, 0, coalesce(origin, case when v_rows = expected then v_data end));
+    select l.jobs into v_format_1_jobs from pgbaton.enqueue_ledger as l
+    where l.run_id = spark_commit.run_id and l.queue_id = 0 and l.part = 0;
     inserted := 0;
     already := 0;
     v_rows := 0;
@@ -57,7 +60,8 @@ begin
         v_queue := pgbaton._enter_queue(v_name);
         -- Waits for another commit of the run.
         insert into pgbaton.enqueue_ledger (run_id, queue_id, part, xid, noted_at, jobs, duplicates, queue_ids)
-        values (run_id, v_queue.id, 0, pg_current_xact_id(), pgbaton._now(), 0, 0, coalesce(v_allowed, '{}'))
+        select run_id, v_queue.id, 0, pg_current_xact_id(), pgbaton._now(), 0, 0, coalesce(v_allowed, '{}')
+        where v_format_1_jobs is null
         on conflict on constraint enqueue_ledger_pkey do nothing;
         if found then
             v_names := v_names || v_name;
@@ -69,10 +73,10 @@ begin
                 perform pgbaton._drop_stored(v_chunk.day, v_chunk.los, v_chunk.his);
                 v_rows := v_rows + v_chunk.jobs;
             end loop;
-            already := already + (
+            already := coalesce(v_format_1_jobs, already + (
                 select l.jobs from pgbaton.enqueue_ledger as l
                 where l.run_id = spark_commit.run_id and l.queue_id = v_queue.id and l.part = 0
-            );
+            ));
         end if;
     end loop;
     if v_names is null and already = 0 then

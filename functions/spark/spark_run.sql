@@ -9,7 +9,7 @@ begin
     perform pgbaton._check_run_id(run_id);
     return query
     select l.part, sum(l.jobs)::bigint, sum(l.duplicates)::bigint from pgbaton.enqueue_ledger as l
-    where l.run_id = spark_run.run_id and (v_allowed is null or l.queue_id = any (v_allowed))
+    where l.run_id = spark_run.run_id and (v_allowed is null or l.queue_id = any (v_allowed || 0))
     group by l.part
     order by l.part;
 end;

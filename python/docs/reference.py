@@ -57,7 +57,7 @@ def page(conn: psycopg.Connection[Any]) -> str:
     """The whole page, of the functions that are installed there."""
     rows = {row[0]: row[1:] for row in conn.execute(FUNCTIONS)}
     root = _assemble.source_root()
-    lines = ["# Reference", "", f"The functions of pgbaton {_assemble.version(root)}.", "", INTRO]
+    lines = ["# Reference", "", "The SQL functions of pgbaton.", "", INTRO]
     audience = ""
     for file in _assemble.function_files(root):
         if _assemble.audience_of(file) == "internal":

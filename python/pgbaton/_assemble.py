@@ -1,4 +1,4 @@
-"""Puts the install scripts together from the one source tree in sql/ and functions/.
+"""Builds the install and upgrade scripts from sql/, functions/ and migrations/.
 
 Needs only the standard library: `python3 python/pgbaton/_assemble.py OUTDIR` works without a venv.
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import atexit
 import hashlib
+import json
 import re
 import sys
 from functools import cache
@@ -25,14 +26,27 @@ ROLES_OF = {
     "stream": "pgbaton_monitor",
     "spark": "pgbaton_producer",
 }
-ALL_ROLES = "pgbaton_producer, pgbaton_worker, pgbaton_monitor, pgbaton_operator"
+# Every version of the extension updates to this one by an empty script, and from it by the upgrade.
+ANY_VERSION = "any"
+# Starts each transaction that installs or upgrades: a second one waits, then sees the first's work.
+SERIALIZE = (
+    "set transaction isolation level read committed;\n"
+    "do $$ begin perform pg_catalog.pg_advisory_xact_lock("
+    "pg_catalog.hashtextextended('pgbaton.install', 0)); end $$;\n"
+)
 
 _CONTROL = "sql/pgbaton.control"
-_RELEASES = "migrations/releases.txt"
+_VERSIONS = "migrations/versions.txt"
+_STAMP = "comment on schema pgbaton is 'pgbaton @version@ build @build@';\n"
 _VERSION = re.compile(r"^default_version = '([^']+)'", re.MULTILINE)
 _CREATE = re.compile(r"^create or replace (?:function|procedure) pgbaton\.(\w+)", re.MULTILINE)
 _CALL = re.compile(r"\bpgbaton\.(\w+)\s*\(")
 _OR_REPLACE = re.compile(r"^create or replace ", re.MULTILINE)
+_SIGNATURE = re.compile(r"^comment on (?:function|procedure) ([^)]+\))\s+is", re.MULTILINE)
+_COMMENT_ON = re.compile(r"^comment on (\w+) (\S+) is\s+'((?:[^']|'')*)';", re.MULTILINE)
+_LINE_COMMENT = re.compile(r"^ *--.*", re.MULTILINE)
+_LOCKS = re.compile(r"^-- locks: (.*)", re.MULTILINE)
+_PLACEHOLDER = re.compile(r"'@(\w+)@'")
 
 
 class SourceError(Exception):
@@ -80,10 +94,24 @@ def number(version: str) -> tuple[int, ...]:
     return tuple(int(part) for part in version.split(".dev")[0].split("."))
 
 
-def earlier_releases(root: Path) -> list[str]:
-    """The releases that can be upgraded to this version, oldest first."""
-    released = (root / _RELEASES).read_text().split() if (root / _RELEASES).exists() else []
-    return [release for release in released if number(release) < number(version(root))]
+def precedence(version: str) -> tuple[float, ...]:
+    """Orders all versions: 0.2.0.dev0, 0.2.0.dev1, 0.2.0."""
+    return (*number(version), float(version.partition(".dev")[2] or "inf"))
+
+
+def recorded_builds(root: Path) -> dict[str, str]:
+    """The digest of each version that main has had, oldest first."""
+    lines = _read(root / _VERSIONS).splitlines() if (root / _VERSIONS).exists() else []
+    return dict(line.split() for line in lines)
+
+
+def migration_files(root: Path) -> list[Path]:
+    """The migrations in order; they must be numbered from 1 without a gap."""
+    files = sorted((root / "migrations").glob("*.sql"))
+    for expected, file in enumerate(files, 1):
+        if not file.name.startswith(f"{expected:04}_"):
+            raise SourceError(f"migrations/{file.name} must start with {expected:04}_")
+    return files
 
 
 def function_files(root: Path) -> list[Path]:
@@ -94,7 +122,7 @@ def function_files(root: Path) -> list[Path]:
     folders = [root / "functions" / audience for audience in ROLES_OF]
     files = [f for folder in folders for f in sorted(folder.rglob("*.sql"), key=_name_of)]
     for file in files:
-        names = _CREATE.findall(file.read_text())
+        names = _CREATE.findall(_read(file))
         if names != [file.stem]:
             raise SourceError(
                 f"{file.relative_to(root)} must create exactly pgbaton.{file.stem}, found: {names}"
@@ -124,7 +152,7 @@ def callees_first(files: list[Path]) -> list[Path]:
         if file in seen:
             return
         seen.add(file)
-        for name in _CALL.findall(file.read_text()):
+        for name in _CALL.findall(_read(file)):
             if name in by_name:
                 visit(by_name[name])
         ordered[file] = None
@@ -134,105 +162,184 @@ def callees_first(files: list[Path]) -> list[Path]:
     return list(ordered)
 
 
-def grants(files: list[Path]) -> str:
-    lines = [
-        f"grant usage on schema pgbaton to {ALL_ROLES};",
-        "revoke all on all routines in schema pgbaton from public;",
+def _read(file: Path) -> str:
+    return file.read_text("utf-8")
+
+
+def _sql_files(root: Path, folder: str) -> list[Path]:
+    return sorted((root / "sql" / folder).glob("*.sql"))
+
+
+def _hash(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+def _template(root: Path, name: str, **values: object) -> str:
+    """sql/NAME.sql with each '@key@' replaced by a literal: a text as it is, the rest as JSON."""
+
+    def literal(placeholder: re.Match[str]) -> str:
+        if placeholder[1] not in values:
+            return placeholder[0]
+        value = values[placeholder[1]]
+        text = value if isinstance(value, str) else json.dumps(value, indent=0, ensure_ascii=False)
+        return f"$value${text}$value$"
+
+    return _PLACEHOLDER.sub(literal, _read(root / "sql" / f"{name}.sql"))
+
+
+def _scripts(files: list[Path]) -> dict[str, str]:
+    """Migrations or repeatable scripts by their names in pgbaton.schema_history."""
+    return {f"{file.parent.name}/{file.stem}": _read(file) for file in files}
+
+
+def checksums(root: Path) -> dict[str, str]:
+    """The rows of pgbaton.schema_history. Comments and layout do not count."""
+    return {
+        name: _hash(" ".join(_LINE_COMMENT.sub("", _COMMENT_ON.sub("", text)).split()))
+        for name, text in _scripts(migration_files(root) + _sql_files(root, "replay")).items()
+    }
+
+
+def _signatures(functions: list[Path]) -> dict[str, str]:
+    """Each function with its input types, as to_regprocedure takes it."""
+    signatures = {}
+    for file in functions:
+        found = _SIGNATURE.search(_read(file))
+        if not found:
+            raise SourceError(f"{file.name} needs a COMMENT ON with its argument types")
+        signatures[file.stem] = re.sub(r"(, )?\bout [^,)]+", "", " ".join(found[1].split()))
+    return signatures
+
+
+def _grants(root: Path, functions: list[Path]) -> str:
+    by_role: dict[str, list[str]] = {role: [] for role in ROLES_OF.values() if role}
+    for file in functions:
+        if role := ROLES_OF[audience_of(file)]:
+            by_role[role].append(file.stem)
+    return _template(root, "wrap/grants", grants=by_role)
+
+
+def _wrapped(root: Path, functions: list[Path], parts: list[str]) -> str:
+    """The parts between what every install and upgrade begins and ends with."""
+    whole = [
+        _template(root, "wrap/head"),
+        _template(root, "wrap/roles"),
+        *parts,
+        _template(root, "wrap/history", checksums=checksums(root)),
+        _template(root, "wrap/no_default_privileges"),
+        _grants(root, functions),
     ]
-    for file in files:
-        roles = ALL_ROLES if file.stem == "version" else ROLES_OF[audience_of(file)]
-        if roles:
-            lines.append(f"grant execute on routine pgbaton.{file.stem} to {roles};")
-    return "\n".join(lines) + "\n"
+    return "\n".join(whole)
+
+
+def _stamped(root: Path, text: str) -> str:
+    return text.replace("@version@", version(root)).replace("@build@", digest(root))
+
+
+def digest(root: Path) -> str:
+    """Names this build: equal sources give an equal digest."""
+    folders = ("sql/schema", "sql/replay", "sql/wrap", "functions", "migrations")
+    files = sorted(file for folder in folders for file in (root / folder).rglob("*.sql"))
+    return _hash(version(root) + "".join(map(_read, files)))
 
 
 def body(root: Path) -> str:
     """What the plain and the extension script share; the schema pgbaton must exist."""
     functions = function_files(root)
-    wrap = root / "sql" / "wrap"
-    replayed = sorted((root / "sql" / "replay").glob("*.sql"))
-    grant_files = [f for f in replayed if f.name >= "90"]
-    parts = [
-        (wrap / "head.sql").read_text(),
-        (wrap / "roles.sql").read_text(),
-        *(f.read_text() for f in sorted((root / "sql" / "schema").glob("*.sql"))),
-        *(f.read_text() for f in callees_first(functions)),
-        *(f.read_text() for f in replayed if f not in grant_files),
-        (wrap / "no_default_privileges.sql").read_text(),
-        grants(functions),
-        *(f.read_text() for f in grant_files),
-    ]
+    files = [*_sql_files(root, "schema"), *callees_first(functions), *_sql_files(root, "replay")]
     # A fresh install adopts nothing that somebody else made beforehand.
-    text = _OR_REPLACE.sub("create ", "\n".join(parts))
-    return text.replace("@version@", version(root))
+    return _OR_REPLACE.sub("create ", _wrapped(root, functions, list(map(_read, files))))
 
 
-def upgrade_body(root: Path, old: str) -> str:
-    """What both upgrade scripts share; migrations first: functions may need what they make."""
+def _upgrade_body(root: Path, *, is_extension: bool) -> str:
+    """The upgrade from any earlier build; the database decides which scripts are pending."""
     functions = function_files(root)
-    wrap = root / "sql" / "wrap"
+    migrations, replayed = _scripts(migration_files(root)), _scripts(_sql_files(root, "replay"))
+    definitions = "\n".join([*map(_read, _sql_files(root, "schema")), *replayed.values()])
+    values = {
+        "is_extension": is_extension,
+        "checksums": checksums(root),
+        "signatures": _signatures(functions),
+        "sources": {file.stem: _read(file) for file in functions},
+        "locks": {
+            name: [table.strip() for line in _LOCKS.findall(text) for table in line.split(",")]
+            for name, text in (migrations | replayed).items()
+        },
+        "comments": [
+            {"kind": kind, "name": name, "description": text.replace("''", "'")}
+            for kind, name, text in _COMMENT_ON.findall(definitions)
+        ],
+    }
+
+    def step(name: str, **more: str) -> str:
+        return _template(root, f"upgrade/{name}", **values, **more)
+
     parts = [
-        (wrap / "head.sql").read_text(),
-        (wrap / "roles.sql").read_text(),
-        *(f.read_text() for f in migrations_since(root, old)),
-        *(f.read_text() for f in callees_first(functions)),
-        f"revoke all on all routines in schema pgbaton from {ALL_ROLES};\n",
-        grants(functions),
-        *(f.read_text() for f in sorted((root / "sql" / "replay").glob("*.sql"))),
+        step("begin"),
+        step("lock"),
+        *(step("script", script=name, source=text) for name, text in migrations.items()),
+        step("functions"),
+        *(step("script", script=name, source=text) for name, text in replayed.items()),
+        step("comments"),
     ]
-    return "\n".join(parts).replace("@version@", version(root))
-
-
-def migrations_since(root: Path, old: str) -> list[Path]:
-    """The files of all releases after `old` up to this version, in the order they are run."""
-    folders = [folder for folder in (root / "migrations").iterdir() if folder.is_dir()]
-    wanted = [f for f in folders if number(old) < number(f.name) <= number(version(root))]
-    ordered = sorted(wanted, key=lambda folder: number(folder.name))
-    return [file for folder in ordered for file in sorted(folder.glob("*.sql"))]
-
-
-def digest(root: Path) -> str:
-    """Names this build: equal sources give an equal digest."""
-    return hashlib.sha256(body(root).encode()).hexdigest()[:16]
+    return (
+        _wrapped(root, functions, parts) + step("end") + (step("cleanup") if is_extension else "")
+    )
 
 
 def statements(root: Path) -> str:
     """The plain install without psql's commands and without begin and commit."""
-    return "create schema pgbaton;\n" + body(root) + "\n" + _stamp(root)
+    return _stamped(root, "create schema pgbaton;\n" + body(root) + _STAMP)
 
 
-def upgrade_statements(root: Path, old: str) -> str:
-    """The plain upgrade from `old`, without psql's commands and without begin and commit."""
-    guard = (root / "sql" / "wrap" / "upgrade_guard.sql").read_text().replace("@old@", old)
-    return guard + upgrade_body(root, old) + "\n" + _stamp(root)
+def upgrade_statements(root: Path) -> str:
+    """The plain upgrade, for one transaction."""
+    return _stamped(root, _upgrade_body(root, is_extension=False) + _STAMP)
 
 
-def _stamp(root: Path) -> str:
-    return f"comment on schema pgbaton is 'pgbaton {version(root)} build {digest(root)}';\n"
+def role_statements(root: Path) -> str:
+    """Creates the missing roles and grants them their privileges, as far as the caller may."""
+    head = _template(root, "wrap/head") + _template(root, "wrap/roles")
+    return head + _grants(root, function_files(root))
 
 
-def plain_script(statements: str) -> str:
-    return "\\set ON_ERROR_STOP on\nbegin;\n" + statements + "commit;\n"
+def cleanup_statements(root: Path) -> str:
+    """Drops obsolete internal functions, in a transaction after that of the upgrade."""
+    signatures = _signatures(function_files(root))
+    cleanup = _template(root, "upgrade/cleanup", is_extension=False, signatures=signatures)
+    return _stamped(root, _template(root, "wrap/head") + cleanup)
+
+
+def plain_script(*transactions: str) -> str:
+    blocks = (f"begin;\n{SERIALIZE}{statements}commit;\n" for statements in transactions)
+    return "\\set ON_ERROR_STOP on\n" + "".join(blocks)
 
 
 def extension_script(root: Path, body: str, command: str) -> str:
     guard = f'\\echo Use "{command}" to load this file. \\quit\n'
-    return guard + body + "\n" + (root / "sql" / "wrap" / "extension_end.sql").read_text()
+    return _stamped(root, guard + body + "\n" + _template(root, "wrap/extension_end"))
 
 
 def write(root: Path, outdir: Path) -> None:
-    """Writes the files of both routes, and of the upgrade from each earlier release."""
-    outdir.mkdir(parents=True, exist_ok=True)
+    """Writes the install and upgrade scripts, plain and for the extension."""
     new = version(root)
-    (outdir / "install.sql").write_text(plain_script(statements(root)))
-    (outdir / "pgbaton.control").write_text((root / _CONTROL).read_text())
-    script = extension_script(root, body(root), "create extension pgbaton")
-    (outdir / f"pgbaton--{new}.sql").write_text(script)
-    for old in earlier_releases(root):
-        plain = plain_script(upgrade_statements(root, old))
-        (outdir / f"upgrade-from-{old}.sql").write_text(plain)
-        script = extension_script(root, upgrade_body(root, old), "alter extension pgbaton update")
-        (outdir / f"pgbaton--{old}--{new}.sql").write_text(script)
+    upgrade = plain_script(upgrade_statements(root), cleanup_statements(root))
+    files = {
+        "install.sql": plain_script(statements(root)),
+        "upgrade.sql": upgrade,
+        "upgrade-from-0.1.0.sql": upgrade,  # the name that earlier deployment scripts use
+        "roles.sql": plain_script(role_statements(root)),
+        "pgbaton.control": _read(root / _CONTROL),
+        f"pgbaton--{new}.sql": extension_script(root, body(root), "create extension pgbaton"),
+        f"pgbaton--{ANY_VERSION}--{new}.sql": extension_script(
+            root, _upgrade_body(root, is_extension=True), "alter extension pgbaton update"
+        ),
+    }
+    for old in (*recorded_builds(root), new):
+        files[f"pgbaton--{old}--{ANY_VERSION}.sql"] = "-- The next script does the upgrade.\n"
+    outdir.mkdir(parents=True, exist_ok=True)
+    for name, text in files.items():
+        (outdir / name).write_text(text, "utf-8")
 
 
 if __name__ == "__main__":

@@ -127,8 +127,5 @@ def check_version(theirs: str) -> None:
 
 
 def _works_with(ours: str, theirs: str) -> bool:
-    """The database is upgraded before its clients: they work with the next minor version too."""
-    (our_major, our_minor, *_), (their_major, their_minor, *_) = map(number, (ours, theirs))
-    if our_major == their_major == 0:
-        return their_minor in (our_minor, our_minor + 1)
-    return our_major == their_major
+    """The database is upgraded before its clients, and later versions only add."""
+    return number(theirs)[:2] >= number(ours)[:2]

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 import psycopg
+from psycopg import sql
 from psycopg.rows import tuple_row
 
 from pgbaton import _assemble
@@ -16,12 +17,17 @@ from pgbaton import _assemble
 Outcome = Literal["installed", "unchanged", "replaced", "upgraded"]
 
 _STAMP = re.compile(r"^pgbaton (\S+) build (\w+)")
+_VERSION_BODY = re.compile(r"select '(\d+\.\d+\.\d+[^']*)'(?: /\* build (\w+))?")
+# From the catalog alone, so that it needs no privilege.
 _LOOK = """
-    select obj_description(n.oid, 'pg_namespace'), e.extversion
+    select obj_description(n.oid, 'pg_namespace'), p.prosrc, e.oid is not null
     from pg_catalog.pg_namespace as n
     left join pg_catalog.pg_extension as e on e.extname = 'pgbaton'
+    left join pg_catalog.pg_proc as p
+        on p.pronamespace = n.oid and p.proname = 'version' and p.prosecdef and p.pronargs = 0
     where n.nspname = 'pgbaton'
 """
+_UPDATE_EXTENSION = "run make install on the server, then alter extension pgbaton update"
 
 
 class InstallError(RuntimeError):
@@ -30,11 +36,21 @@ class InstallError(RuntimeError):
 
 @dataclass(frozen=True)
 class Installed:
-    """What a database has; an extension has no build, a schema of somebody else's no version."""
+    """What a database has; the build may be unknown, and a foreign schema has no version."""
 
     version: str
     build: str
     is_extension: bool
+
+    @property
+    def is_current(self) -> bool:
+        """Whether it is the build of this package."""
+        return (self.version, self.build) == (version(), build())
+
+    @property
+    def is_newer(self) -> bool:
+        """Whether its version is later than that of this package."""
+        return _assemble.precedence(self.version or "0") > _assemble.precedence(version())
 
 
 def version() -> str:
@@ -51,11 +67,11 @@ def installed(conn: psycopg.Connection[Any]) -> Installed | None:
         row = cursor.execute(_LOOK).fetchone()
     if row is None:
         return None
-    comment, extension_version = row
-    if extension_version is not None:
-        return Installed(extension_version, "", is_extension=True)
-    stamp = _STAMP.match(comment or "")
-    return Installed(stamp[1], stamp[2], False) if stamp else Installed("", "", False)
+    comment, version_body, is_extension = row
+    stamp = _STAMP.match(comment or "") or _VERSION_BODY.search(version_body or "")
+    if not stamp:
+        return Installed("", "", is_extension)
+    return Installed(stamp[1], stamp[2] or "", is_extension)
 
 
 def install(target: psycopg.Connection[Any] | str, *, replace: bool = False) -> Outcome:
@@ -76,36 +92,55 @@ def install(target: psycopg.Connection[Any] | str, *, replace: bool = False) -> 
 
 
 def upgrade(target: psycopg.Connection[Any] | str) -> Outcome:
-    """Brings an earlier release to this version; jobs stay, and workers may go on.
+    """Brings any earlier build to this one; jobs, grants and views stay, and workers may go on.
 
-    Runs in a transaction of its own, so a connection must not be inside one. It waits at most
-    five seconds for each lock; then nothing was changed and it may be tried again.
+    The upgrade is one transaction, so a connection must not be inside one. Afterwards, also when
+    there was nothing to upgrade, missing roles are set up and obsolete internal functions dropped.
 
     Args:
         target (psycopg.Connection | str): a connection, or a DSN.
 
     Returns:
-        Outcome: upgraded, or unchanged when this version is installed already.
+        Outcome: upgraded, or unchanged when this build is installed already.
 
     Raises:
-        InstallError: there is nothing to upgrade, an extension, a newer version, or one that
-            was never released.
-        psycopg.errors.LockNotAvailable: a long transaction is in the way.
+        InstallError: pgbaton is not installed, the database is newer, or it has the extension and
+            the server lacks the files of this build.
+        psycopg.errors.LockNotAvailable: a long transaction is in the way; nothing was changed.
     """
+    root = _assemble.source_root()
     with _alone(target) as conn:
         found = installed(conn)
         if found is None:
             raise InstallError("pgbaton is not installed in this database: run pgbaton install")
-        if found.is_extension:
-            raise InstallError(
-                "pgbaton is an extension here: make install, then alter extension pgbaton update"
-            )
-        if found.version not in _assemble.earlier_releases(_assemble.source_root()):
-            _require_same(found)
-            return "unchanged"
-        root = _assemble.source_root()
-        conn.execute(_assemble.upgrade_statements(root, found.version).encode())
-    return "upgraded"
+        _require_upgradable(found)
+        is_current = found.is_current
+        try:
+            if is_current:
+                conn.execute(_assemble.role_statements(root).encode())
+            elif found.is_extension:
+                _update_extension(conn)
+            else:
+                conn.execute(_assemble.upgrade_statements(root).encode())
+        except psycopg.errors.ObjectNotInPrerequisiteState as error:
+            said = (error.diag.message_primary, error.diag.message_hint)
+            raise InstallError(". ".join(filter(None, said))) from error
+    with _alone(target) as conn:
+        conn.execute(_assemble.cleanup_statements(root).encode())
+    return "unchanged" if is_current else "upgraded"
+
+
+def _update_extension(conn: psycopg.Connection[Any]) -> None:
+    """In two steps, so that another build of the same version is updated too."""
+    missing = InstallError(f"the server lacks this build of the extension: {_UPDATE_EXTENSION}")
+    try:
+        for step in (_assemble.ANY_VERSION, version()):
+            conn.execute(sql.SQL("alter extension pgbaton update to {}").format(step))
+    except psycopg.errors.InvalidParameterValue as error:  # no update path
+        raise missing from error
+    found = installed(conn)
+    if not (found and found.is_current):
+        raise missing
 
 
 @contextmanager
@@ -118,32 +153,29 @@ def _alone(target: psycopg.Connection[Any] | str) -> Iterator[psycopg.Connection
     if target.info.transaction_status != psycopg.pq.TransactionStatus.IDLE:
         raise InstallError("install needs a connection that is not inside a transaction")
     with target.transaction():
-        # Two installers at once: the second one waits, then sees what the first one made.
-        target.execute("select pg_advisory_xact_lock(hashtextextended('pgbaton.install', 0))")
+        target.execute(_assemble.SERIALIZE.encode())
         yield target
 
 
-def _require_same(found: Installed) -> None:
+def _require_upgradable(found: Installed) -> None:
     if not found.version:
         raise InstallError("a schema named pgbaton exists that pgbaton did not make")
-    if found.version in _assemble.earlier_releases(_assemble.source_root()):
-        how = "alter extension pgbaton update" if found.is_extension else "run pgbaton upgrade"
-        raise InstallError(f"version {found.version} is installed and this is {version()}: {how}")
-    if _assemble.number(found.version) > _assemble.number(version()):
+    if found.is_newer:
         raise InstallError(
             f"version {found.version} is installed, which is newer than this, {version()}: "
             "there is no way back, use the package of that version"
         )
-    if found.version != version():
-        raise InstallError(
-            f"version {found.version} is installed and this is {version()}: "
-            "there is no upgrade between them, --replace drops the schema with all jobs"
+
+
+def _require_same(found: Installed) -> None:
+    _require_upgradable(found)
+    is_same_version = found.version == version()
+    if not (is_same_version if found.is_extension else found.is_current):
+        what = "another build of" if is_same_version else "version"
+        how = (
+            _UPDATE_EXTENSION if found.is_extension else "run pgbaton upgrade, which keeps all jobs"
         )
-    if not found.is_extension and found.build != build():
-        raise InstallError(
-            f"another build of {found.version} is installed: "
-            "--replace drops the schema with all jobs and installs this one"
-        )
+        raise InstallError(f"{what} {found.version} is installed and this is {version()}: {how}")
 
 
 def _drop(conn: psycopg.Connection[Any], found: Installed) -> None:

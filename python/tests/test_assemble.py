@@ -35,7 +35,8 @@ def add(root: Path, audience: str, name: str, body: str = "select 'x'") -> Path:
 @pytest.fixture
 def tree(tmp_path: Path) -> Path:
     real = _assemble.source_root()
-    shutil.copytree(real / "sql" / "wrap", tmp_path / "sql" / "wrap")
+    for folder in ("sql/wrap", "sql/upgrade"):
+        shutil.copytree(real / folder, tmp_path / folder)
     shutil.copy(real / "sql" / "pgbaton.control", tmp_path / "sql")
     for file, text in [
         (
@@ -46,7 +47,6 @@ def tree(tmp_path: Path) -> Path:
             "replay/10_views.sql",
             "create or replace view pgbaton.ids as select id from pgbaton.job;\n",
         ),
-        ("replay/90_grants.sql", "grant select on pgbaton.ids to pgbaton_monitor;\n"),
     ]:
         (tmp_path / "sql" / file).parent.mkdir(exist_ok=True)
         (tmp_path / "sql" / file).write_text(text)
@@ -147,26 +147,11 @@ def test_it_runs_as_a_script_without_our_packages(tmp_path: Path) -> None:
     subprocess.run(command, check=True)
     version = _assemble.version(_assemble.source_root())
     built = {file.name for file in tmp_path.iterdir()}
-    upgrades = {
-        name
-        for earlier in _assemble.earlier_releases(_assemble.source_root())
-        for name in (f"upgrade-from-{earlier}.sql", f"pgbaton--{earlier}--{version}.sql")
-    }
-    assert built == {"install.sql", "pgbaton.control", f"pgbaton--{version}.sql"} | upgrades
+    versions = {*_assemble.recorded_builds(_assemble.source_root()), version}
+    plain = {"install.sql", "upgrade.sql", "upgrade-from-0.1.0.sql", "roles.sql"}
+    extension = {"pgbaton.control", f"pgbaton--{version}.sql", f"pgbaton--any--{version}.sql"}
+    assert built == plain | extension | {f"pgbaton--{old}--any.sql" for old in versions}
     assert "\\quit" in (tmp_path / f"pgbaton--{version}.sql").read_text().splitlines()[0]
-
-
-def test_roles_that_may_not_be_created_are_named_in_the_hint(empty_dsn: str) -> None:
-    roles = (_assemble.source_root() / "sql/wrap/roles.sql").read_text()
-    unprivileged = roles.replace("pgbaton_", "pgbaton_absent_")
-    with psycopg.connect(empty_dsn) as conn:
-        conn.execute("create role pgbaton_nobody; set local role pgbaton_nobody")
-        with pytest.raises(psycopg.errors.InsufficientPrivilege) as caught:
-            conn.execute(unprivileged.encode())
-        conn.rollback()
-    hint = caught.value.diag.message_hint or ""
-    for role in ("producer", "worker", "monitor", "operator"):
-        assert f"create role pgbaton_absent_{role} nologin" in hint
 
 
 def test_the_extension_keeps_rows_and_counters_through_dump_and_restore(

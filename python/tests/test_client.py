@@ -307,15 +307,15 @@ def test_a_sleeping_worker_is_notified_of_what_is_resumed(
 # Versions
 
 
-def test_another_series_is_refused_in_one_sentence(own_dsn: str) -> None:
+def test_an_earlier_series_is_refused_in_one_sentence(own_dsn: str) -> None:
     execute(
         own_dsn,
         "create or replace function pgbaton.version() returns text language sql"
-        " as $$ select '0.99.7' $$",
+        " as $$ select '0.0.7' $$",
     )
     with Client(own_dsn) as client:
         for _ in range(2):
-            with pytest.raises(IncompatibleServer, match=r"has pgbaton 0\.99\.7, which this .*"):
+            with pytest.raises(IncompatibleServer, match=r"has pgbaton 0\.0\.7, which this .*"):
                 client.list_queues()
 
 
@@ -325,8 +325,10 @@ def series(difference: int) -> str:
     return f"{major}.{int(minor) + difference}"
 
 
-@pytest.mark.parametrize("theirs", [f"{series(0)}.99", f"{series(1)}.0", f"{series(1)}.0.dev0"])
-def test_a_later_patch_or_the_next_series_is_fine(own_dsn: str, theirs: str) -> None:
+@pytest.mark.parametrize(
+    "theirs", [f"{series(0)}.99", f"{series(1)}.0", f"{series(2)}.0.dev0", "9.0.0"]
+)
+def test_every_later_version_is_fine(own_dsn: str, theirs: str) -> None:
     execute(
         own_dsn,
         "create or replace function pgbaton.version() returns text language sql"
@@ -336,14 +338,11 @@ def test_a_later_patch_or_the_next_series_is_fine(own_dsn: str, theirs: str) -> 
         assert client.list_queues() == []
 
 
-@pytest.mark.parametrize("difference", [-1, 2])
-def test_the_series_before_and_the_one_after_the_next_are_refused(
-    own_dsn: str, difference: int
-) -> None:
+def test_the_series_before_is_refused(own_dsn: str) -> None:
     execute(
         own_dsn,
         "create or replace function pgbaton.version() returns text language sql"
-        f" as $$ select '{series(difference)}.0' $$",
+        f" as $$ select '{series(-1)}.0' $$",
     )
     with Client(own_dsn) as client, pytest.raises(IncompatibleServer):
         client.list_queues()

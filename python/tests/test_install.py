@@ -97,7 +97,7 @@ def test_a_failed_install_leaves_nothing(empty_dsn: str, monkeypatch: pytest.Mon
 @pytest.mark.parametrize("version", [installer.version(), "0.0.9"])
 def test_another_build_is_replaced_only_on_request(dsn: str, version: str) -> None:
     restamp(dsn, version)
-    with pytest.raises(installer.InstallError, match="--replace drops the schema"):
+    with pytest.raises(installer.InstallError, match="run pgbaton upgrade"):
         installer.install(dsn)
     assert installer.install(dsn, replace=True) == "replaced"
     assert installer.install(dsn) == "unchanged"
@@ -170,26 +170,17 @@ def test_the_embedded_database_follows_the_checkout() -> None:
     psql = [sys.executable, "-m", "pgbaton.cli", "db", "psql", "--", "-Atc", "select 6 * 7"]
     assert subprocess.run(psql, capture_output=True, text=True, check=True).stdout == "42\n"
     assert run("db", "start").stdout == first.stdout == run("db", "dsn").stdout
-    for version in (installer.version(), "0.1.0.dev0", "0.0.9.dev1"):
-        restamp(dsn, version)
-        assert "dropped pgbaton with all its jobs" in run("db", "start").stderr  # it has none
     with psycopg.connect(dsn, autocommit=True) as conn:
         conn.execute("select pgbaton.create_queue('mail')")
         conn.execute("select pgbaton.enqueue_batch('mail', '{1,2}')")
         restamp(dsn, installer.version())
-        for arguments in ((), ("--replace",)):
-            refused = run("db", "start", *arguments)
-            assert refused.exit_code != 0
-            assert refused.stdout == ""
-            assert conn.execute("select count(*) from pgbaton.job").fetchone() == (2,)
-        refused = run("db", "start")
-        assert "another build is installed, with 1 queue and 2 jobs" in refused.stderr
-        assert "pgbaton db start --replace" in refused.stderr
+        unconfirmed = run("db", "start", "--replace")
+        assert (unconfirmed.exit_code, unconfirmed.stdout) == (2, "")
         opened = subprocess.run(psql, capture_output=True, text=True, check=True)
-        assert opened.stdout == "42\n"
-        assert "another build is installed" in opened.stderr
-        conn.execute("alter table pgbaton.queue rename to another")
-        assert "what only it can read" in run("db", "start").stderr
+        assert (opened.stdout, "run pgbaton upgrade" in opened.stderr) == ("42\n", True)
+        upgraded = run("db", "start")
+        assert (upgraded.stdout, "upgraded to" in upgraded.stderr) == (first.stdout, True)
+        assert conn.execute("select count(*) from pgbaton.job").fetchone() == (2,)
     restamp(dsn, "9.9.9")
     assert "newer than this" in run("db", "start", "--replace", "--yes").stderr
     opened = subprocess.run(psql, capture_output=True, text=True, check=True)
@@ -211,7 +202,7 @@ def test_a_server_of_the_user_is_used_but_never_dropped_or_stopped(
     assert run("db", "dsn").stdout == f"{dsn}\n"
     assert run("db", "stop").exit_code == 1
     restamp(dsn, installer.version())
-    assert run("db", "start").exit_code == 1
+    assert "upgraded to" in run("db", "start").stderr
     refused = run("db", "start", "--replace", "--yes")
     assert "PGBATON_DSN names a server of your own" in refused.stderr
 

@@ -1,3 +1,4 @@
+-- locks: jobs, live_jobs, finished_jobs, long_blocked_keys
 -- Barriers: what a caller asks for, which may raise or tell what it sees, is computed for rows of their queues only.
 -- The day is compared as a range: an equality would offer the planner a hash join by day alone, which pairs each job of
 -- the day with every span. A span has at most 64 ids: said more than once in each direction, so that one job finds its

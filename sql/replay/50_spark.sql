@@ -1,3 +1,4 @@
+-- locks: enqueue_inbox, inbox_row, enqueue_ledger
 -- Nothing can be read here, and Spark's overwrite fails on a view instead of losing jobs.
 create or replace view pgbaton.enqueue_inbox as
 select

@@ -1,3 +1,4 @@
+-- locks: queue_grant
 -- Always: also where rows are replicated, or restored without triggers.
 create or replace trigger note_grant
 after insert on pgbaton.queue_grant

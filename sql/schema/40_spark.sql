@@ -71,7 +71,8 @@ comment on table pgbaton.enqueue_ledger is
 'Partitions of runs that are enqueued, queue by queue: the row commits with the jobs, so the same partition comes in
 once.';
 comment on column pgbaton.enqueue_ledger.run_id is 'The run.';
-comment on column pgbaton.enqueue_ledger.queue_id is 'Where the jobs went.';
+comment on column pgbaton.enqueue_ledger.queue_id is
+'Where the jobs went. 0: stored by format 1, which did not record it; the part is done for every queue.';
 comment on column pgbaton.enqueue_ledger.part is 'The partition; 0 when the run is one transaction.';
 comment on column pgbaton.enqueue_ledger.xid is 'The transaction that enqueued it.';
 comment on column pgbaton.enqueue_ledger.noted_at is 'When, at its end.';

@@ -6,6 +6,7 @@ declare
     v_queue_ids constant integer[] := coalesce(pgbaton._allowed_queues('enqueue'), '{}');
     v_run pgbaton.enqueue_run;
 begin
+    perform pgbaton._check_format_1_run(run_id, parts, fingerprint);
     insert into pgbaton.enqueue_run (run_id, queue_ids, begun_at, parts, fingerprint)
     values (run_id, v_queue_ids, pgbaton._now(), parts, fingerprint)
     on conflict on constraint enqueue_run_pkey do nothing;

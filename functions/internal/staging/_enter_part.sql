@@ -26,6 +26,7 @@ begin
             hint = 'The parts of a run are numbered from 0 to parts - 1.';
     end if;
 
+    perform pgbaton._check_format_1_run(run_id, parts, null);
     v_queue_ids := coalesce(pgbaton._allowed_queues('enqueue'), '{}');
     select r.* into v_run
     from pgbaton.enqueue_run as r where r.run_id = _enter_part.run_id and r.queue_ids = v_queue_ids
@@ -44,7 +45,11 @@ begin
     end if;
     -- Waits for another attempt at this part, also one that nobody knows of any more.
     insert into pgbaton.enqueue_ledger (run_id, queue_id, part, xid, noted_at, queue_ids)
-    values (run_id, queue_id, part, pg_current_xact_id(), pgbaton._now(), v_queue_ids)
+    select run_id, queue_id, part, pg_current_xact_id(), pgbaton._now(), v_queue_ids
+    where not exists (
+        select from pgbaton.enqueue_ledger as l
+        where l.run_id = _enter_part.run_id and l.queue_id = 0 and l.part = _enter_part.part
+    )
     on conflict on constraint enqueue_ledger_pkey do nothing;
     return found;
 end;

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 from contextlib import suppress
-from typing import Annotated, Any
+from typing import Annotated
 
 import psycopg
 import typer
@@ -18,7 +18,6 @@ from pgbaton.cli._setup import note_outcome
 from pgbaton.embedded import Server
 
 DATABASE = "pgbaton"
-TABLES = (("queue", "queue"), ("job", "job"), ("kv", "value"))
 
 
 def own_dsn() -> str | None:
@@ -46,44 +45,15 @@ def create_database(maintenance_dsn: str) -> None:
                 conn.execute(sql.SQL("create database {}").format(sql.Identifier(DATABASE)))
 
 
-def is_another_build(conn: psycopg.Connection[Any]) -> bool:
-    """Whether it is one that no upgrade begins with: of development, or of this same version."""
-    found = installer.installed(conn)
-    if found is None or found.is_extension or found.build == installer.build():
-        return False
-    return ".dev" in found.version or found.version == installer.version()
-
-
-def contents(conn: psycopg.Connection[Any]) -> str | None:
-    """What another build holds that would be lost with it; None if nothing."""
-    counts = []
-    for table, word in TABLES:
-        count = sql.SQL("select count(*) from pgbaton.{}").format(sql.Identifier(table))
-        try:
-            with conn.transaction():
-                [(number,)] = conn.execute(count).fetchall()
-        except psycopg.errors.UndefinedTable:
-            return "what only it can read"
-        if number:
-            counts.append(f"{number:,} {word}{'s' if number > 1 else ''}")
-    return " and ".join(counts) or None
-
-
-def install_build(dsn: str, replace: bool) -> None:
-    """Installs this build; over another one only if that is empty, or if told to."""
-    if own_dsn():
-        note_outcome(installer.install(dsn))
-        return
+def install_build(dsn: str, replace: bool) -> installer.Outcome:
+    """Installs or upgrades to this build; `replace` drops another development build instead."""
     with psycopg.connect(dsn, autocommit=True) as conn:
-        is_another = is_another_build(conn)
-        held = contents(conn) if is_another else None
-    if held and not replace:
-        fail(
-            f"another build is installed, with {held}; there is no upgrade to this one",
-            "pgbaton db start --replace drops it with all of that and installs this build; "
-            "pgbaton db psql opens it as it is.",
-        )
-    note_outcome(installer.install(dsn, replace=is_another))
+        found = installer.installed(conn)
+        if found is None or found.is_current:
+            return installer.install(conn)
+        if replace and (".dev" in found.version or found.version == installer.version()):
+            return installer.install(conn, replace=True)
+        return installer.upgrade(conn)
 
 
 def start(
@@ -93,10 +63,9 @@ def start(
     ] = False,
     yes: Yes = False,
 ) -> None:
-    """Start it if needed, install this build, print the DSN.
+    """Start it if needed, install or upgrade to this build, print the DSN.
 
-    Another build stays if it holds queues or jobs, unless --replace is given. An earlier release
-    stays too, and `pgbaton upgrade` keeps its jobs.
+    An upgrade keeps all jobs. --replace drops another development build instead.
     """
     if replace and own_dsn():
         fail(
@@ -106,7 +75,7 @@ def start(
     if replace:
         confirm("Drop another build with all its jobs?", yes)
     dsn = start_server()
-    install_build(dsn, replace)
+    note_outcome(install_build(dsn, replace))
     print(dsn)
 
 
@@ -131,15 +100,10 @@ def psql(
 ) -> None:
     """Start it if needed and open psql; another build or release stays as it is."""
     address = start_server()
-    with psycopg.connect(address, autocommit=True) as conn:
-        is_another = not own_dsn() and is_another_build(conn)
-    if is_another:
-        say("another build is installed: pgbaton db start says what to do")
-    else:
-        try:
-            install_build(address, replace=False)
-        except installer.InstallError as error:  # another release, which is no reason not to look
-            say(str(error))
+    try:
+        note_outcome(installer.install(address))
+    except installer.InstallError as error:  # another build, which is no reason not to look
+        say(str(error))
     bundled = None if own_dsn() else str(Server().bindir / "psql")
     program = bundled if bundled and os.access(bundled, os.X_OK) else shutil.which("psql")
     if program is None:

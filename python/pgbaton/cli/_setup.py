@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Annotated
 
+import psycopg
 import typer
 
 from pgbaton import install as installer
@@ -39,12 +40,22 @@ def install(
     """Install the schema pgbaton in one transaction."""
     if replace:
         confirm("Drop the schema pgbaton with all its jobs?", yes)
-    note_outcome(installer.install(dsn, replace=replace))
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        note_outcome(installer.install(conn, replace=replace))
+        if conn.execute("select where to_regrole('pgbaton_operator') is null").fetchall():
+            say(
+                "the pgbaton roles were not created, which takes CREATEROLE; the owner needs none."
+                " To add them later, run pgbaton upgrade as a superuser."
+            )
 
 
 def upgrade(dsn: Dsn = "") -> None:
-    """Bring an earlier release to this version in one transaction; jobs stay."""
-    note_outcome(installer.upgrade(dsn))
+    """Upgrade any earlier build in one transaction; jobs, grants and views stay."""
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        conn.add_notice_handler(
+            lambda notice: say(f"{notice.message_primary}. {notice.message_hint or ''}")
+        )
+        note_outcome(installer.upgrade(conn))
 
 
 def spark_zip(

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+import sys
+from typing import Any, TextIO
 
-from django.db import router
+import psycopg
+from django.db import connections, router
 from django.db.migrations.exceptions import IrreversibleError
 from django.db.migrations.operations.base import Operation
 
-from pgbaton import _assemble, install
+from pgbaton import install
+from pgbaton._text import sentence
 from pgbaton.django._connections import problem_of
 
 
@@ -47,10 +50,31 @@ class InstallOrUpgrade(Operation):
 
 def install_or_upgrade(connection: Any) -> None:
     found = install.installed(connection)
-    earlier = _assemble.earlier_releases(_assemble.source_root())
-    if found and not found.is_extension and found.version in earlier:
-        install.upgrade(connection)
-    elif not found:
+    if found is None:
         install.install(connection)
-    elif found.version != install.version():
-        install.install(connection)  # says what is wrong
+    elif not found.is_current:
+        install.upgrade(connection)
+
+
+def upgrade_installed(using: str, plan: Any, verbosity: int, stdout: TextIO) -> None:
+    """Upgrades an existing installation, whether or not a Django migration is pending.
+
+    One that is not ours to change is reported and left alone, so that the application's own
+    migrations still run, for example when a deployment is rolled back.
+    """
+    is_backwards = any(backwards for _, backwards in plan or ())
+    if is_backwards or problem_of(using) or not router.allow_migrate(using, "pgbaton"):
+        return
+    connections[using].ensure_connection()
+    connection = connections[using].connection
+    found = install.installed(connection)
+    if found is None or found.is_current:
+        return
+    try:
+        install.upgrade(connection)
+    except (install.InstallError, psycopg.errors.InsufficientPrivilege) as error:
+        reason = sentence(error) if isinstance(error, psycopg.Error) else error
+        print(f"pgbaton was not upgraded: {reason}", file=sys.stderr)
+    else:
+        if verbosity:
+            stdout.write(f"Upgraded pgbaton from {found.version} to {install.version()}.\n")

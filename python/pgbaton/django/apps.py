@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
+import sys
 from contextlib import suppress
 from importlib import import_module
 from typing import Any
 
 from django.apps import AppConfig
-from django.db.models.signals import post_migrate
+from django.db.models.signals import post_migrate, pre_migrate
 
 
 class PgbatonConfig(AppConfig):
-    """Installs pgbaton with its first migration, and creates the queues of the setting TASKS."""
+    """`migrate` installs or upgrades pgbaton, and creates the queues of the setting TASKS."""
 
     name = "pgbaton.django"
     label = "pgbaton"
     verbose_name = "pgbaton"
 
     def ready(self) -> None:
+        pre_migrate.connect(upgrade, sender=self)
         post_migrate.connect(create_queues, sender=self)
         register_checks()
 
@@ -28,6 +30,13 @@ def register_checks() -> None:
         with suppress(ModuleNotFoundError):
             import_module(module)
             return
+
+
+def upgrade(using: str, plan: Any = None, verbosity: int = 1, **options: Any) -> None:
+    """Before `migrate`, so that the application's migrations can use new functions."""
+    from pgbaton.django._migrating import upgrade_installed
+
+    upgrade_installed(using, plan, verbosity, options.get("stdout", sys.stdout))
 
 
 def create_queues(sender: AppConfig, using: str, plan: Any = None, **_: Any) -> None:

@@ -53,32 +53,34 @@ def test_migrate_installs_and_goes_on_after_an_install(other: Any) -> None:
         assert cursor.fetchone() == (1,)  # queues of TASKS belong into the other database
 
 
-def test_migrate_upgrades_an_earlier_release(other: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    from pgbaton import _assemble
-    from pgbaton.django import _migrating
-    from pgbaton.django._migrating import install_or_upgrade
+@pytest.mark.parametrize("is_migration_pending", [False, True])
+def test_migrate_upgrades_an_earlier_build(other, is_migration_pending):
+    from django.core.management import call_command
 
-    other.ensure_connection()
-    install(other.connection)
-    called: list[str] = []
-    monkeypatch.setattr(_assemble, "earlier_releases", lambda root: [version()])
-    monkeypatch.setattr(_migrating.install, "upgrade", lambda target: called.append("upgrade"))
-    install_or_upgrade(other.connection)
-    assert called == ["upgrade"]
+    if is_migration_pending:
+        other.ensure_connection()
+        install(other.connection)
+    else:
+        call_command("migrate", database="other", verbosity=0)
+    with other.cursor() as cursor:
+        cursor.execute("select pgbaton.create_queue('q'); drop function pgbaton.list_queues")
+        cursor.execute("comment on schema pgbaton is 'pgbaton 0.2.0.dev0 build 0'")
+    call_command("migrate", database="other", verbosity=0)
+    assert installed(other.connection).is_current
+    with other.cursor() as cursor:
+        cursor.execute("select queue from pgbaton.list_queues()")
+        assert cursor.fetchall() == [("q",)]
 
 
-def test_there_is_a_migration_for_each_release() -> None:
-    from pathlib import Path
+def test_migrate_reports_a_newer_database_and_leaves_it(other, capsys):
+    from django.core.management import call_command
 
-    import pgbaton.django.migrations as package
-    from pgbaton import _assemble
-
-    all_files = sorted(Path(package.__path__[0]).glob("0*.py"))
-    files = [file.stem for file in all_files if "(InstallOrUpgrade(),)" in file.read_text("utf-8")]
-    earlier = len(_assemble.earlier_releases(_assemble.source_root()))
-    assert len(files) == earlier + 1, (
-        "migrate must upgrade: add one like 0001_install.py, named for this version"
-    )
+    call_command("migrate", database="other", verbosity=0)
+    with other.cursor() as cursor:
+        cursor.execute("comment on schema pgbaton is 'pgbaton 99.0.0 build 0'")
+    call_command("migrate", database="other", verbosity=0)
+    assert "99.0.0 is installed, which is newer" in capsys.readouterr().err
+    assert installed(other.connection).version == "99.0.0"
 
 
 def test_it_is_not_undone(other: Any) -> None:

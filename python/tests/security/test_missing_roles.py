@@ -6,11 +6,15 @@ from collections.abc import Iterator
 
 import psycopg
 import pytest
+from invariants import empty
 from psycopg.conninfo import make_conninfo
+from typer.testing import CliRunner
+from whole_contract import call_everything
 
 from pgbaton import Client
+from pgbaton.cli import app
 from pgbaton.embedded import Server, temporary_server
-from pgbaton.install import install
+from pgbaton.install import install, upgrade
 
 
 @pytest.fixture
@@ -19,7 +23,6 @@ def server() -> Iterator[Server]:
         yield server
 
 
-@pytest.mark.proof
 @pytest.mark.parametrize("may_create_roles", [False, True])
 def test_the_roles_are_made_by_who_may(server: Server, may_create_roles: bool) -> None:
     with psycopg.connect(server.dsn(), autocommit=True) as admin:
@@ -27,13 +30,20 @@ def test_the_roles_are_made_by_who_may(server: Server, may_create_roles: bool) -
         admin.execute(f"create role installer login {right}".encode())
         admin.execute("create database app owner installer")
         dsn = make_conninfo(server.dsn(), dbname="app", user="installer")
-        if not may_create_roles:
-            with pytest.raises(psycopg.errors.InsufficientPrivilege) as caught:
-                install(dsn)
-            hint = caught.value.diag.message_hint
-            assert hint is not None
-            admin.execute(hint.removeprefix("An administrator can run: ").encode())
         install(dsn)
+        if not may_create_roles:
+            with psycopg.connect(dsn, autocommit=True) as owner:
+                owner.execute("comment on schema pgbaton is 'pgbaton 0.1.0 build 0'")
+                assert upgrade(owner) == "upgraded"
+                assert owner.execute("select to_regrole('pgbaton_worker')").fetchone() == (None,)
+                for command in ("install", "stats", "doctor", "metrics --once"):
+                    result = CliRunner().invoke(app, [*command.split(), "--dsn", dsn])
+                    assert result.exit_code == 0, result.output
+                admin.execute("create role pgbaton_worker")  # for a call of grant_queue
+                with Client(dsn) as client:
+                    call_everything(client)
+                empty(owner)
+            assert upgrade(server.dsn(dbname="app")) == "unchanged"  # adds the roles
 
         admin.execute("create role app login in role pgbaton_operator")
         with Client(make_conninfo(dsn, user="app")) as client:

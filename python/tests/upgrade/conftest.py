@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import tempfile
 from collections.abc import Callable, Iterator
+from functools import cache
 from pathlib import Path
 
 import frozen
@@ -29,50 +30,41 @@ def extension_server() -> Iterator[ExtensionServer]:
 
 
 @pytest.fixture(scope="session")
-def scripts_between(
-    tmp_path_factory: pytest.TempPathFactory,
-) -> Callable[[str, bool], tuple[Path, Path]]:
-    """Makes the scripts of a release and of what comes after it; returns them and its sources."""
+def scripts_from(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], tuple[Path, Path]]:
+    """Returns the scripts of a version and of what comes after it, and the later one's sources."""
 
-    def make(release: str, is_next: bool) -> tuple[Path, Path]:
-        home = tmp_path_factory.mktemp("upgrade")
-        package = frozen.unpack(release, home / "old")
-        scripts = frozen.scripts_of(package, home / "scripts")
-        (scripts / "install.sql").rename(scripts / f"install-{release}.sql")
-        tree = frozen.CHECKOUT
-        if is_next:
-            tree = frozen.next_version_of(release, package, home / "next")
+    @cache
+    def built(tree: Path) -> Path:
+        scripts = tmp_path_factory.mktemp("built")
         _assemble.write(tree, scripts)
-        (scripts / "install.sql").rename(scripts / f"install-{_assemble.version(tree)}.sql")
+        return scripts
+
+    @cache
+    def make(old: str) -> tuple[Path, Path]:
+        home = tmp_path_factory.mktemp("upgrade")
+        if old == _assemble.version(frozen.CHECKOUT):
+            earlier, tree = built(frozen.CHECKOUT), frozen.next_version(home / "next")
+        else:
+            earlier, tree = frozen.install_scripts(old, home / "old"), frozen.CHECKOUT
+        scripts = home / "scripts"
+        for version, folder in ((old, earlier), (_assemble.version(tree), built(tree))):
+            shutil.copytree(folder, scripts, dirs_exist_ok=True)
+            (scripts / "install.sql").rename(scripts / f"install-{version}.sql")
         return scripts, tree
 
     return make
 
 
-def upgrades() -> list[tuple[str, bool]]:
-    """Each release to a version made of it; each earlier one also to the checkout."""
-    earlier = _assemble.earlier_releases(frozen.CHECKOUT)
-    return [(release, True) for release in frozen.RELEASES] + [(r, False) for r in earlier]
-
-
-def upgrade_name(one: tuple[str, bool]) -> str:
-    return f"{one[0]} to {'a next version' if one[1] else 'the checkout'}"
-
-
-@pytest.fixture(scope="module", params=upgrades(), ids=upgrade_name)
-def between(
-    request: pytest.FixtureRequest, scripts_between: Callable[[str, bool], tuple[Path, Path]]
-) -> tuple[str, Path, Path]:
-    release, is_next = request.param
-    return (release, *scripts_between(release, is_next))
-
-
-@pytest.fixture(params=["plain", "extension"])
+@pytest.fixture
 def route(
     request: pytest.FixtureRequest,
     extension_server: ExtensionServer,
-    between: tuple[str, Path, Path],
+    scripts_from: Callable[[str], tuple[Path, Path]],
+    monkeypatch: pytest.MonkeyPatch,
 ) -> Upgrade:
-    release, scripts, tree = between
+    """Chosen with @routes. The Python package installs the later version."""
+    old, how = request.param.replace("checkout", _assemble.version(frozen.CHECKOUT)).split()
+    scripts, tree = scripts_from(old)
     extension_server.provide(scripts)
-    return Upgrade(extension_server, request.param == "extension", release, scripts, tree)
+    monkeypatch.setattr(_assemble, "source_root", lambda: tree)
+    return Upgrade(extension_server, how == "extension", old, scripts, tree)

@@ -1,8 +1,9 @@
-"""Releases as `make freeze` kept them, a next version made of one, and digests of a catalog."""
+"""Releases as `make freeze` kept them, a next version of the checkout, and digests of a catalog."""
 
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -18,6 +19,9 @@ from pgbaton import _assemble, embedded
 HERE = Path(__file__).parent
 CHECKOUT = _assemble.source_root()
 RELEASES = (CHECKOUT / "migrations" / "releases.txt").read_text().split()
+EARLIER = [release for release in RELEASES if release != _assemble.version(CHECKOUT)]
+FORMAT_1 = "0.1.0.dev0"  # the SQL of commit 0565f29
+MAIN_AFTER_RELEASE = "0.2.0.dev0"  # commit 2074259: the SQL of 0.1.0 under this version
 PSQL = shutil.which("psql", path=f"{embedded.default_bindir().path}:{os.environ['PATH']}") or "psql"
 DIGEST = (HERE / "digest.sql").read_text().encode()
 
@@ -25,16 +29,15 @@ Fact = tuple[str, str, str]
 
 # What the next version does to tables that exist, and what a fresh one has from the start.
 NEXT_TABLES = """
+-- locks: queue
 alter table pgbaton.queue add column color text not null default 'grey';
-comment on column pgbaton.queue.color is 'Colour on the board.';
 create index queue_color_idx on pgbaton.queue (color) where color <> 'grey';
 create table pgbaton.board (
     id bigint generated always as identity constraint board_pkey primary key,
     name text not null
 ) with (fillfactor = 80);
-comment on table pgbaton.board is 'Boards.';
 """
-GONE = "drop function pgbaton.two_phase_backoff(integer, interval, interval, integer, interval);"
+NEXT_COMMENT = "comment on column pgbaton.queue.color is 'Colour on the board.';\n"
 NEXT_FUNCTION = """create or replace function pgbaton.queue_color(queue text)
 returns text
 language sql stable security definer
@@ -45,7 +48,6 @@ comment on function pgbaton.queue_color(text) is 'Colour of a queue.';
 NEXT_VIEW = """
 create or replace view pgbaton.boards as select b.name from pgbaton.board as b;
 comment on view pgbaton.boards is 'Names of the boards.';
-grant select on pgbaton.boards to pgbaton_monitor;
 """
 
 
@@ -65,21 +67,48 @@ def scripts_of(package: Path, into: Path) -> Path:
     return into
 
 
-def next_version_of(release: str, package: Path, into: Path) -> Path:
-    """A source tree of the version after `release`; returns its root."""
-    shutil.copytree(package / "_sql", into)
-    major, minor, _ = _assemble.number(release)
-    version = f"{major}.{minor + 1}.0"
-    control = into / "sql" / "pgbaton.control"
-    control.write_text(control.read_text().replace(f"'{release}'", f"'{version}'"))
-    (into / "migrations" / version).mkdir(parents=True)
-    (into / "migrations" / "releases.txt").write_text(f"{release}\n")
-    (into / "migrations" / version / "10_boards.sql").write_text(NEXT_TABLES)
-    (into / "migrations" / version / "20_gone.sql").write_text(GONE)
-    (into / "sql" / "schema" / "99_boards.sql").write_text(NEXT_TABLES)
-    (into / "sql" / "replay" / "95_boards.sql").write_text(NEXT_VIEW)
-    (into / "functions" / "monitor" / "queue_color.sql").write_text(NEXT_FUNCTION)
-    (into / "functions" / "producer" / "two_phase_backoff.sql").unlink()
+def install_scripts(version: str, into: Path) -> Path:
+    """Writes the scripts of an earlier version as its own assembler did; returns their folder."""
+    release = "0.1.0" if version == MAIN_AFTER_RELEASE else version
+    package = unpack(release, into)
+    edit(package / "_sql/sql/pgbaton.control", release, version)
+    return scripts_of(package, into / "scripts")
+
+
+def edit(file: Path, old: str, new: str) -> None:
+    text = file.read_text("utf-8")
+    assert old in text, f"{file.name} no longer has {old!r}"
+    file.write_text(text.replace(old, new), "utf-8")
+
+
+def copy_checkout(into: Path) -> Path:
+    for folder in ("sql", "functions", "migrations"):
+        shutil.copytree(CHECKOUT / folder, into / folder)
+    return into
+
+
+def next_version(into: Path) -> Path:
+    """A source tree after the checkout, with each kind of change that a later commit may make."""
+    copy_checkout(into)
+    version = _assemble.version(into)
+    edit(into / "sql/pgbaton.control", version, f"{_assemble.number(version)[0] + 1}.0.0")
+    with (into / "migrations/versions.txt").open("a") as versions:
+        versions.write(f"{version} {_assemble.digest(CHECKOUT)}\n")
+    number = len(_assemble.migration_files(into)) + 1
+    (into / f"migrations/{number:04}_boards.sql").write_text(NEXT_TABLES)
+    (into / "sql/schema/99_boards.sql").write_text(NEXT_TABLES + NEXT_COMMENT)
+    (into / "sql/replay/95_boards.sql").write_text(NEXT_VIEW)
+    edit(into / "sql/replay/10_views.sql", "as blocked_duration", "as blocked_duration, q.color")
+    (into / "functions/monitor/queue_color.sql").write_text(NEXT_FUNCTION)
+    # A public function gets another argument.
+    edit(into / "functions/monitor/wake_ups.sql", "wake_ups() is", "wake_ups(text) is")
+    edit(into / "functions/monitor/wake_ups.sql", "wake_ups()", "wake_ups(unused text default '')")
+    # An internal function that running calls need goes away.
+    for file in _assemble.function_files(into):
+        text = file.read_text("utf-8")
+        file.write_text(re.sub(r"\b_add_batch\b", "_insert_batch", text), "utf-8")
+    renamed = next(into.glob("functions/**/_add_batch.sql"))
+    renamed.rename(renamed.with_stem("_insert_batch"))
     return into
 
 

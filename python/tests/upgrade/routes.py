@@ -8,8 +8,22 @@ from pathlib import Path
 
 import frozen
 import psycopg
+import pytest
 
 from pgbaton import _assemble, embedded
+
+# Values of the fixture `route`: the version to start from, and how it was installed.
+# From "checkout" the upgrade goes to frozen.next_version, from the others to the checkout.
+FROM_FORMAT_1 = [f"{frozen.FORMAT_1} plain", f"{frozen.FORMAT_1} extension"]
+FROM_MAIN = [f"{frozen.MAIN_AFTER_RELEASE} plain", f"{frozen.MAIN_AFTER_RELEASE} extension"]
+FROM_RELEASES = [f"{name} {how}" for name in frozen.EARLIER for how in ("plain", "extension")]
+TO_NEXT = ["checkout plain", "checkout extension"]
+
+_FRESH: dict[tuple[Path, bool], set[frozen.Fact]] = {}
+
+
+def routes(*names: str) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("route", names, indirect=True)
 
 
 @dataclass
@@ -66,9 +80,17 @@ class Upgrade:
 
     def upgrade(self, dsn: str) -> None:
         if self.is_extension:
-            self._execute(dsn, f"alter extension pgbaton update to '{self.new}'")
+            self._execute(dsn, "alter extension pgbaton update")
         else:
-            frozen.run_script(dsn, self.scripts / f"upgrade-from-{self.old}.sql")
+            frozen.run_script(dsn, self.scripts / "upgrade.sql")
+
+    def fresh_facts(self) -> set[frozen.Fact]:
+        """The catalog of a fresh installation of the later version."""
+        key = (self.tree, self.is_extension)
+        if key not in _FRESH:
+            with psycopg.connect(self.install(self.new, "fresh")) as conn:
+                _FRESH[key] = frozen.facts(conn)
+        return _FRESH[key]
 
     @staticmethod
     def _execute(dsn: str, statement: str) -> None:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from frozen import HERE as UPGRADE
+from frozen import RELEASES
 
 import pgbaton
 
@@ -49,7 +50,9 @@ def code(source: str) -> str:
 
 
 @pytest.mark.parametrize(
-    "archive", sorted((UPGRADE / "releases").glob("*.tar.xz")), ids=lambda path: path.name
+    "archive",
+    [UPGRADE / "releases" / f"{name}.tar.xz" for name in RELEASES],
+    ids=lambda path: path.name,
 )
 def test_a_released_migration_stays_as_it_was(archive: Path) -> None:
     released = of_release(archive)
@@ -57,7 +60,7 @@ def test_a_released_migration_stays_as_it_was(archive: Path) -> None:
     now = {file.name: file.read_text("utf-8") for file in MIGRATIONS.glob("[0-9]*.py")}
     assert changed(released, now) == [], (
         "applications have noted these as applied, so they would not see the change: add another "
-        "migration (or run make freeze, if the release has no tag yet)"
+        "migration (or run make freeze, if the release has not landed yet)"
     )
 
 

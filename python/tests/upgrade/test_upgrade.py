@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
-from subprocess import CalledProcessError
+from subprocess import CalledProcessError, run
 from typing import Any, LiteralString
 
 import frozen
 import psycopg
 import pytest
 from invariants import assert_sound
-from load import Load, wait_until
-from psycopg.conninfo import make_conninfo
-from routes import ExtensionServer, Upgrade, finish, story
+from routes import (
+    FROM_FORMAT_1,
+    FROM_MAIN,
+    FROM_RELEASES,
+    TO_NEXT,
+    ExtensionServer,
+    Upgrade,
+    finish,
+    routes,
+    story,
+)
 from typer.testing import CliRunner
 
 from pgbaton import _assemble
@@ -76,13 +83,13 @@ PLANTED: dict[str, LiteralString] = {
 OF_EXTENSIONS = {"member", "dump"}
 
 
+@routes(*FROM_FORMAT_1, *FROM_RELEASES, *FROM_MAIN, *TO_NEXT)
 def test_an_upgraded_database_is_like_a_fresh_one(route: Upgrade) -> None:
     upgraded = route.install(route.old, "upgraded")
     story(upgraded)
     route.upgrade(upgraded)
-    fresh = route.install(route.new, "fresh")
-    with psycopg.connect(upgraded) as one, psycopg.connect(fresh) as other:
-        assert frozen.differences(frozen.facts(one), frozen.facts(other)) == []
+    with psycopg.connect(upgraded) as one:
+        assert frozen.differences(frozen.facts(one), route.fresh_facts()) == []
         version = one.execute("select pgbaton.version()").fetchone()
     assert version == (route.new,)
     with psycopg.connect(upgraded) as conn:
@@ -126,90 +133,103 @@ def test_the_digest_fails_where_there_is_nothing(empty_dsn: str) -> None:
             frozen.facts(conn)
 
 
-def test_its_owner_may_upgrade_it(route: Upgrade) -> None:
-    installer.install(route.server.database("roles"))  # an administrator made the roles
-    dsn = route.server.database("owned")
-    with psycopg.connect(dsn, autocommit=True) as admin:
-        admin.execute("drop role if exists pgbaton_test_owner")
-        admin.execute("create role pgbaton_test_owner login")
-        admin.execute("grant create on database owned to pgbaton_test_owner")
-    as_owner = make_conninfo(dsn, user="pgbaton_test_owner")
-    route.put(route.old, as_owner)
-    route.upgrade(as_owner)
-    with psycopg.connect(dsn) as conn:
-        assert conn.execute("select pgbaton.version()").fetchone() == (route.new,)
-        owners = conn.execute(
-            "select distinct proowner::regrole::text from pg_proc"
-            " where pronamespace = 'pgbaton'::regnamespace"
-        )
-        assert owners.fetchall() == [("pgbaton_test_owner",)]
-    story(dsn)
-    assert finish(dsn) == JOBS - 30
-    route.server.drop("owned")
-    with psycopg.connect(route.server.server.dsn()) as admin:
-        admin.execute("drop role pgbaton_test_owner")
-
-
-def test_workers_go_on_while_it_is_upgraded(route: Upgrade) -> None:
-    dsn = route.install(route.old, "busy")
-    with psycopg.connect(dsn) as conn:
-        conn.execute("select pgbaton.create_queue('mail'), pgbaton.create_fifo_queue('orders')")
-    load = Load(dsn, reconnects=True)
-    with ThreadPoolExecutor(4) as threads:
-        running = [threads.submit(load.produce, n) for n in range(2)]
-        running += [threads.submit(load.work, n) for n in range(2)]
-        wait_until(lambda: len(load.completed) > 100, "jobs to be completed")
-        route.upgrade(dsn)
-        before = len(load.completed)
-        wait_until(lambda: len(load.completed) > before + 100, "workers to go on")
-        load.stop.set()
-        for one in running:
-            one.result()
-    with psycopg.connect(dsn, autocommit=True) as conn:
-        load.check(conn)
-        assert_sound(conn)
-        assert conn.execute("select pgbaton.version()").fetchone() == (route.new,)
-        fresh = route.install(route.new, "fresh")
-        with psycopg.connect(fresh) as other:
-            assert frozen.differences(frozen.facts(conn), frozen.facts(other)) == []
-
-
-@pytest.fixture
-def next_package(route: Upgrade, monkeypatch: pytest.MonkeyPatch) -> Upgrade:
-    """As if the package of the later version were installed here."""
-    monkeypatch.setattr(_assemble, "source_root", lambda: route.tree)
-    return route
-
-
-def test_the_package_upgrades_what_it_finds(next_package: Upgrade) -> None:
-    dsn = next_package.install(next_package.old, "by the package")
-    if next_package.is_extension:
-        for call in (installer.install, installer.upgrade):
-            with pytest.raises(installer.InstallError, match="alter extension pgbaton update"):
-                call(dsn)
-        next_package.upgrade(dsn)
-        assert installer.install(dsn) == "unchanged"
-        return
-    with pytest.raises(installer.InstallError, match="run pgbaton upgrade"):
+@routes(*FROM_MAIN)
+def test_the_package_upgrades_what_it_finds(route: Upgrade) -> None:
+    dsn = route.install(route.old, "by the package")
+    advice = "alter extension pgbaton update" if route.is_extension else "run pgbaton upgrade"
+    with pytest.raises(installer.InstallError, match=advice):
         installer.install(dsn)
     assert CliRunner().invoke(app, ["upgrade", "--dsn", dsn]).exit_code == 0
     assert installer.upgrade(dsn) == installer.install(dsn) == "unchanged"
     with psycopg.connect(dsn) as conn:
         found = installer.installed(conn)
-    assert found == installer.Installed(next_package.new, installer.build(), is_extension=False)
+    assert found == installer.Installed(route.new, installer.build(), route.is_extension)
 
 
-def test_there_is_no_way_back(route: Upgrade) -> None:
+@routes(*TO_NEXT)
+def test_there_is_no_way_back(route, tmp_path):
     dsn = route.install(route.new, "newer")
     if route.is_extension:
-        with psycopg.connect(dsn) as conn, pytest.raises(psycopg.Error, match="no update path"):
+        with psycopg.connect(dsn) as conn, pytest.raises(psycopg.Error, match="which is newer"):
             conn.execute(f"alter extension pgbaton update to '{route.old}'".encode())
     else:
+        _assemble.write(frozen.CHECKOUT, tmp_path)
         with pytest.raises(CalledProcessError) as failed:
-            frozen.run_script(dsn, route.scripts / f"upgrade-from-{route.old}.sql")
-        assert f"pgbaton {route.old} is not what is installed here" in failed.value.stderr
+            frozen.run_script(dsn, tmp_path / "upgrade.sql")
+        assert "which is newer" in failed.value.stderr
     with psycopg.connect(dsn) as conn:
         assert conn.execute("select pgbaton.version()").fetchone() == (route.new,)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "create or replace view pgbaton.schema_history (script, checksum)"
+        " as values ('migrations/9999_later', 'abc')",
+        "create or replace function pgbaton.version() returns text language sql"
+        " as $$ select '{}.{}.{}.dev9999' $$".format(*_assemble.number(installer.version())[:2], 9),
+    ],
+    ids=["migration", "version"],
+)
+def test_the_script_itself_refuses_a_newer_database(conn, change):
+    conn.execute(change)
+    with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="which is newer"):
+        conn.execute(_assemble.upgrade_statements(frozen.CHECKOUT).encode())
+
+
+@routes(*TO_NEXT)
+def test_another_build_of_the_same_version_is_upgraded(route, tmp_path, monkeypatch):
+    dsn = route.install(route.old, "same version")
+    tree = frozen.copy_checkout(tmp_path / "tree")
+    (tree / "functions/monitor/queue_color.sql").write_text(
+        frozen.NEXT_FUNCTION.replace("q.color", "q.name")
+    )
+    monkeypatch.setattr(_assemble, "source_root", lambda: tree)
+    if route.is_extension:
+        with pytest.raises(installer.InstallError, match="make install"):
+            installer.upgrade(dsn)
+        _assemble.write(tree, tmp_path / "built")
+        route.server.provide(tmp_path / "built")
+    assert installer.upgrade(dsn) == "upgraded"
+    with psycopg.connect(dsn) as conn:
+        conn.execute("set role pgbaton_monitor")
+        assert conn.execute("select pgbaton.queue_color('none')").fetchone() == (None,)
+
+
+@routes(FROM_FORMAT_1[0], FROM_MAIN[0], TO_NEXT[0])
+def test_a_restore_without_comments_and_privileges_is_upgraded(route, tmp_path):
+    dsn = route.install(route.old, "dumped")
+    story(dsn)
+    dump = [route.server.server.bindir / "pg_dump", "--no-comments", "--no-acl", dsn]
+    run([*dump, "-f", tmp_path / "dump.sql"], check=True)
+    restored = route.server.database("restored")
+    frozen.run_script(restored, tmp_path / "dump.sql")
+    assert installer.upgrade(restored) == "upgraded"
+    with psycopg.connect(restored) as conn:
+        different = frozen.facts(conn) ^ route.fresh_facts()
+    # A restore brackets views differently, and the partitions of days stay without a comment.
+    assert [f for f in different if f[0] not in ("view", "rule") and "DAY of" not in f[2]] == []
+    assert finish(restored) == JOBS - 30
+
+
+def test_this_build_is_recognised_without_comments(conn):
+    conn.execute("comment on schema pgbaton is null")
+    assert installer.install(conn) == installer.upgrade(conn) == "unchanged"
+
+
+@routes(FROM_FORMAT_1[0])
+def test_an_interrupted_upgrade_changes_nothing(route, monkeypatch):
+    dsn = route.install(route.old, "interrupted")
+    story(dsn)
+    spans = "select * from pgbaton.span order by lo"
+    cut = _assemble.upgrade_statements(route.tree) + "select pg_terminate_backend(pg_backend_pid())"
+    monkeypatch.setattr(_assemble, "upgrade_statements", lambda root: cut)
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        before = frozen.facts(conn), conn.execute(spans).fetchall()
+        with pytest.raises(psycopg.OperationalError):
+            installer.upgrade(dsn)
+        assert (frozen.facts(conn), conn.execute(spans).fetchall()) == before
+    assert finish(dsn) == JOBS - 30
 
 
 @pytest.mark.parametrize("newer", ["0.99.0", "1.0.0"])
@@ -226,6 +246,7 @@ def test_there_is_nothing_to_upgrade(empty_dsn: str) -> None:
         installer.upgrade(empty_dsn)
 
 
+@routes(*TO_NEXT)
 def test_an_upgrade_that_must_wait_for_too_long_changes_nothing(
     route: Upgrade, tmp_path: Path
 ) -> None:

@@ -1,7 +1,4 @@
-"""Installs pgbaton, or upgrades it to the version of this package.
-
-Each later release has a migration like this one, so that `migrate` upgrades.
-"""
+"""Installs pgbaton, or upgrades it to the version of this package."""
 
 from __future__ import annotations
 

@@ -1,0 +1,18 @@
+create or replace function pgbaton._check_format_1_run(run_id text, parts integer, fingerprint text)
+returns void
+language plpgsql volatile
+as $$
+begin
+    if exists (
+        select from pgbaton.enqueue_ledger as l where l.run_id = _check_format_1_run.run_id and l.queue_id = 0
+    ) then
+        perform pgbaton._refuse_run(r, _check_format_1_run.parts)
+        from pgbaton.enqueue_run as r
+        where r.run_id = _check_format_1_run.run_id and r.queue_ids = '{}'
+            and not pgbaton._is_same_run(r, _check_format_1_run.parts, _check_format_1_run.fingerprint);
+    end if;
+end;
+$$;
+comment on function pgbaton._check_format_1_run(text, integer, text) is
+'A run stored by format 1 counts for all queues and producers. Raises PB013 if there is one of this id with other data,
+which would otherwise be skipped as already enqueued.';
