@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+import signal
+import threading
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from types import FrameType
 
 import psycopg
 from starlette.applications import Starlette
@@ -71,11 +74,38 @@ async def _lifespan(app: Starlette) -> AsyncIterator[None]:
     await running.clients.pool.open()
     besides = [asyncio.create_task(_clean_up(running)), asyncio.create_task(running.remember())]
     try:
-        yield
+        with (
+            _ending_streams_on(signal.SIGINT, running),
+            _ending_streams_on(signal.SIGTERM, running),
+        ):
+            yield
     finally:
         for task in besides:
             task.cancel()
         await running.close()
+
+
+@contextmanager
+def _ending_streams_on(number: signal.Signals, running: Gateway) -> Iterator[None]:
+    """Wraps the server's signal handler: a server ends the lifespan only after all responses."""
+    previous = signal.getsignal(number)
+    if not callable(previous) or threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    is_running = True
+
+    def handle(received: int, frame: FrameType | None) -> None:
+        if is_running:
+            running.end_streams()
+        previous(received, frame)
+
+    signal.signal(number, handle)
+    try:
+        yield
+    finally:
+        is_running = False  # a handler that was installed later may still call this one
+        if signal.getsignal(number) is handle:
+            signal.signal(number, previous)
 
 
 async def _clean_up(running: Gateway) -> None:

@@ -14,7 +14,8 @@ from starlette.responses import FileResponse, Response
 from pgbaton._json_text import JsonText, pretty
 from pgbaton._text import plain
 from pgbaton.errors import InvalidState, UnknownJob
-from pgbaton.http._answers import Events, answer, job_id, number
+from pgbaton.http._answers import answer, job_id, number
+from pgbaton.http._events import Events
 from pgbaton.http._rights import rights_of
 from pgbaton.http._routes import Route
 from pgbaton.http._search import search_of
@@ -39,7 +40,7 @@ LAID_OUT = ("payload", "result")
 async def live(request: Request) -> Response:
     """GET /ui/live"""
     state = state_of(request)
-    return Events(state.gateway.watch(state.caller).pictures())
+    return Events(state.gateway.watch(state.caller).pictures(), state.gateway.stopping)
 
 
 async def job(request: Request) -> Response:

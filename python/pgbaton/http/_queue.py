@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncGenerator, Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
@@ -15,7 +15,6 @@ from pgbaton._async.client import AsyncClient
 from pgbaton._json_text import write
 from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
 from pgbaton.http._answers import (
-    Events,
     answer,
     job_id,
     members,
@@ -24,6 +23,7 @@ from pgbaton.http._answers import (
     read_object,
     text,
 )
+from pgbaton.http._events import Events
 from pgbaton.http._hub import worker_name
 from pgbaton.http._routes import Route
 from pgbaton.http._state import Claims, State, state_of
@@ -172,12 +172,13 @@ async def listen(request: Request) -> Response:
     state = state_of(request)
     capacity = number(request, "capacity", CAPACITY, 1, MOST_CAPACITY)
     await state.hub(queue_of(request)).check()
-    return Events(events_of(state, queue_of(request), capacity, wants_token(request)))
+    events = events_of(state, queue_of(request), capacity, wants_token(request))
+    return Events(events, state.gateway.stopping)
 
 
 async def events_of(
     state: State, queue: str, capacity: int, with_token: bool
-) -> AsyncIterator[bytes]:
+) -> AsyncGenerator[bytes, None]:
     hub = state.hub(queue)
     stream = hub.open(capacity)
     try:

@@ -8,13 +8,11 @@ import signal
 import socket
 from collections.abc import Callable, Sequence
 from datetime import timedelta
-from types import FrameType
 from typing import Any
 
 import h11
 import psycopg
 import uvicorn
-from starlette.applications import Starlette
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
 from pgbaton.client import Client
@@ -155,19 +153,10 @@ def arriving_within(seconds: float) -> type[asyncio.Protocol]:
 
 
 class Server(uvicorn.Server):
-    """Ends the streams as soon as it is told to stop."""
-
-    def __init__(self, config: uvicorn.Config, app: Starlette) -> None:
-        super().__init__(config)
-        self._app = app
+    """A server that can be stopped before it has started."""
 
     def end_before_the_start(self, *_: object) -> None:
         self.should_exit = True
-
-    def handle_exit(self, sig: int, frame: FrameType | None) -> None:
-        super().handle_exit(sig, frame)
-        if self.started:
-            self._app.state.gateway.end_streams()
 
 
 def serve(settings: Settings, host: str, port: int, say: Callable[[str], None]) -> None:
@@ -190,7 +179,7 @@ def serve(settings: Settings, host: str, port: int, say: Callable[[str], None]) 
         timeout_graceful_shutdown=LAST_WORDS,
         backlog=2048,
     )
-    server = Server(config, app)
+    server = Server(config)
     found.listen(2048)
     for number in (signal.SIGTERM, signal.SIGINT):
         # Before uvicorn listens to them; and after it has ended, when it raises them again.

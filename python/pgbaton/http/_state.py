@@ -92,6 +92,7 @@ class Gateway:
     """When it was asked last, on the clock of time.monotonic."""
     is_ready: bool = False
     """What it answered."""
+    stopping: asyncio.Event = field(default_factory=asyncio.Event)
 
     def __post_init__(self) -> None:
         self.clients = Clients(self.settings)
@@ -135,6 +136,7 @@ class Gateway:
         self._loop.call_soon_threadsafe(self._end_streams)
 
     def _end_streams(self) -> None:
+        self.stopping.set()
         for hub in self.hubs.values():
             for stream in hub.streams:
                 stream.end()

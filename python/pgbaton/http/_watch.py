@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable
 from datetime import datetime, timedelta
 from typing import Any, TypeAlias
 
@@ -113,7 +113,7 @@ class Watch:
         """What was seen before."""
         return self._past.told()
 
-    async def pictures(self) -> AsyncIterator[bytes]:
+    async def pictures(self) -> AsyncGenerator[bytes, None]:
         """The latest picture whenever there is a new one; who reads slowly misses some."""
         new = asyncio.Event()
         self._pages.add(new)
