@@ -56,6 +56,7 @@ def test_every_server_found_here_starts_and_answers(bindir: Bindir, home: Path) 
     with Server(bindir, home, durable=False) as server:
         version = ask(server.dsn(), "show server_version")
         assert str(version).split(" ")[0] == bindir.version
+        assert embedded._origin(home) == ("wheel" if bindir.package else "native")
         assert ask(server.dsn(), "show server_encoding") == "UTF8"
         # Byte order, on every server alike.
         assert ask(server.dsn(), "select 'Z' < 'a'") is True
