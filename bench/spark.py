@@ -112,7 +112,9 @@ def spark_session() -> Iterator[SparkSession]:
     from pgbaton.demo._flights import spark_session
     from pgbaton.demo._java import java_for_spark
 
-    with java_for_spark(), spark_session() as spark:
+    # Over TCP each Python task waits 40 ms for an acknowledgement.
+    settings = {"spark.python.unix.domain.socket.enabled": "true"}
+    with java_for_spark(), spark_session(settings) as spark:
         if obstacle := _jdbc.load_driver(spark):
             raise SystemExit(obstacle)
         yield spark

@@ -27,7 +27,7 @@ from pyspark.sql import DataFrame, SparkSession, Window
 from pyspark.sql import functions as F
 
 from pgbaton import Client
-from pgbaton.demo import java_for_spark
+from pgbaton.demo import ensure_jdbc_driver, java_for_spark
 from pgbaton.embedded import temporary_server
 from pgbaton.install import install
 from pgbaton.spark import Enqueued, enqueue, read_history
@@ -195,6 +195,7 @@ def main() -> None:
     with temporary_server() as server, java_for_spark() as java:
         dsn = server.dsn(tcp=True)  # JDBC knows no unix sockets
         install(dsn)
+        ensure_jdbc_driver()
         builder = SparkSession.builder.config("spark.log.level", "ERROR")
         builder = builder.config("spark.sql.session.timeZone", "UTC")
         spark = builder.config("spark.ui.enabled", "false").getOrCreate()

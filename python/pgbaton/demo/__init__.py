@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from pgbaton.demo._driver import ensure_jdbc_driver
 from pgbaton.demo._java import java_for_spark
 
-__all__ = ["Stuck", "java_for_spark"]
+__all__ = ["Stuck", "ensure_jdbc_driver", "java_for_spark"]
 
 
 class Stuck(RuntimeError):

@@ -14,6 +14,7 @@ from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
 
 from pgbaton import _assemble
+from pgbaton.demo._driver import ensure_jdbc_driver
 
 
 @cache
@@ -29,10 +30,11 @@ def pipeline() -> ModuleType:
 
 
 @contextmanager
-def spark_session() -> Iterator[SparkSession]:
+def spark_session(settings: dict[str, str] | None = None) -> Iterator[SparkSession]:
     os.environ["PYSPARK_PYTHON"] = sys.executable
     # The name of a fresh machine may not resolve.
     os.environ["SPARK_LOCAL_HOSTNAME"] = "localhost"
+    ensure_jdbc_driver()
     spark = (
         SparkSession.builder.master("local[*]")
         .appName("pgbaton demo")
@@ -40,10 +42,9 @@ def spark_session() -> Iterator[SparkSession]:
         .config("spark.sql.files.maxPartitionBytes", "8m")
         .config("spark.sql.session.timeZone", "UTC")
         .config("spark.sql.shuffle.partitions", "8")
-        # Over TCP each Python task waits 40 ms for an acknowledgement.
-        .config("spark.python.unix.domain.socket.enabled", "true")
         .config("spark.ui.enabled", "false")
         .config("spark.ui.showConsoleProgress", "false")
+        .config(map=settings or {})
         .getOrCreate()
     )
     try:

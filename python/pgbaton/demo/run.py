@@ -6,13 +6,13 @@ import os
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 import psycopg
 from psycopg import sql
-from psycopg.conninfo import make_conninfo
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
 from rich.console import Console
@@ -25,8 +25,9 @@ from pgbaton.demo._checks import Check, Legs, check_history, check_reports, wait
 from pgbaton.demo._crew import BATCH_SIZES, PATIENCE_SECONDS, Crew
 from pgbaton.demo._flights import pipeline
 from pgbaton.demo._java import java_for_spark
+from pgbaton.demo._next_steps import next_steps, printable_dsn
 from pgbaton.demo._worker import AIRCRAFT, Leg, Report
-from pgbaton.embedded import Server
+from pgbaton.embedded import Server, ServerError
 from pgbaton.install import install
 from pgbaton.models import BlockedKey
 from pgbaton.spark import Enqueued, read_history
@@ -88,13 +89,24 @@ def run(sample: int | None, folder: Path) -> bool:
                 check_report(spark, folder, sum(expected.values())),
             ]
         )
-        print_next_steps(connection.info.dsn, folder)  # which has no password
-        return passed
+    # The socket of the embedded server needs no password.
+    where = dsn if own_dsn() else Server().dsn(dbname=DATABASE)
+    print_next_steps(printable_dsn(where), folder)
+    return passed
+
+
+def own_dsn() -> str | None:
+    """PGBATON_DSN, unless it is the embedded server's socket, which JDBC cannot use."""
+    dsn = os.environ.get("PGBATON_DSN") or None
+    with suppress(ServerError, OSError):
+        if dsn and dsn == Server().dsn(dbname=str(conninfo_to_dict(dsn).get("dbname"))):
+            return None
+    return dsn
 
 
 def fresh_database() -> str:
     """An empty database with pgbaton, in the server of PGBATON_DSN or the embedded one."""
-    maintenance = os.environ.get("PGBATON_DSN") or embedded_dsn()
+    maintenance = own_dsn() or embedded_dsn()
     name = sql.Identifier(DATABASE)
     with psycopg.connect(maintenance, autocommit=True) as connection:
         connection.execute(sql.SQL("drop database if exists {} with (force)").format(name))
@@ -246,14 +258,6 @@ def print_checks(checks: list[Check]) -> bool:
 
 def print_next_steps(where: str, folder: Path) -> None:
     """What to click and to type now: the database stays until the next demo."""
-    command = Path(".venv/bin/pgbaton")
-    pgbaton = str(command) if command.exists() else "pgbaton"
     console.print("[bold]what to look at now[/]")
-    for what, how in (
-        ("delays of each day", (folder / "daily_delays.png").absolute().as_uri()),
-        ("the page", f'{pgbaton} serve --dsn "{where}", then http://localhost:8000/'),
-        ("in the terminal", f'{pgbaton} top --dsn "{where}"'),
-        ("in SQL", f'psql "{where}", then: table pgbaton.jobs limit 10;'),
-        ("step by step", "docs/tutorial.md"),
-    ):
-        console.print(f"  {what:20}{how}", markup=False)
+    for what, how in next_steps(where, folder):
+        console.print(f"  {what}\n    {how}", markup=False, emoji=False)

@@ -11,15 +11,16 @@ from py4j.protocol import Py4JError, Py4JJavaError
 from pyspark.errors import PySparkException
 from pyspark.sql import DataFrame, SparkSession
 
+from pgbaton._debian import jdbc_jar
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import hint_for, in_our_words, raise_database_error
 
 DRIVER = "org.postgresql.Driver"
+COORDINATES = "org.postgresql:postgresql:42.7.14"
 HOW_TO_GET_ONE = (
-    "set spark.jars.packages to org.postgresql:postgresql:42.7.14, or PGBATON_JDBC_JAR to a jar, "
+    f"set spark.jars.packages to {COORDINATES}, or PGBATON_JDBC_JAR to a jar, "
     "or install libpostgresql-jdbc-java"
 )
-DEBIAN_JAR = Path("/usr/share/java/postgresql.jar")
 # How many rows are sent at once. A statement has at most 128 of them; in drivers newer than June
 # 2026 (pull request 4207 of pgjdbc) all.
 BATCH_SIZE = "1024"
@@ -55,7 +56,8 @@ def is_connect(spark: SparkSession) -> bool:
 def jar_path() -> str:
     """Where the JDBC driver of PostgreSQL is on this machine, for `spark.jars`.
 
-    That of PGBATON_JDBC_JAR, else the one that Debian's libpostgresql-jdbc-java installs.
+    That of PGBATON_JDBC_JAR, else the one that Debian's libpostgresql-jdbc-java installs, else the
+    one that `pgbaton demo` downloaded.
 
     Returns:
         str: path of the jar.
@@ -75,7 +77,7 @@ def find_jar() -> Path | None:
         if not Path(wanted).is_file():
             raise ValueError(f"PGBATON_JDBC_JAR is {wanted}: no such file")
         return Path(wanted)
-    return DEBIAN_JAR if DEBIAN_JAR.is_file() else None
+    return jdbc_jar()
 
 
 def write(rows: DataFrame, target: Target) -> None:
