@@ -97,6 +97,7 @@ nav:
       - Architecture: architecture.md
       - Contributing: contributing.md
       - Supported versions: support.md
+      - Dependencies: dependencies.md
       - Make a release: release.md
       - Security: security.md
       - Code of conduct: conduct.md

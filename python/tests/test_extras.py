@@ -17,7 +17,7 @@ ENTRANCES = {
     "metrics": ("import pgbaton.metrics", ["prometheus_client"]),
     "http": (
         "import pgbaton.http",
-        ["prometheus_client", "psycopg_pool", "sse_starlette", "starlette"],
+        ["prometheus_client", "psycopg_pool", "starlette"],
     ),
     "spark": ("import pgbaton.spark", ["pyspark", "pyarrow"]),
     "django": ("import pgbaton.django", ["django"]),
@@ -25,7 +25,7 @@ ENTRANCES = {
 }
 # Nothing of theirs is imported: PostgreSQL is looked for, tracing is done where there is some.
 NOT_ENTERED = {"embedded", "otel"}
-OF_DEVELOPERS = {"bench", "dev", "docs"}
+OF_DEVELOPERS = {"bench", "demo-base", "dev", "docs"}
 COMMANDS = {
     "metrics": (["metrics", "--once"], "prometheus_client"),
     "http": (["serve"], "uvicorn"),

@@ -50,6 +50,7 @@ def python(tmp_path: Path) -> str:
     wanted = [*project["dependencies"], "django>=6,<7", "pytest", "pytest-timeout"]
     # With the pip of the tests, since a pip of its own would take seconds.
     pip = [sys.executable, "-m", "pip", "--python", python, "install", "-qq", "--no-compile"]
+    pip += ["--constraint", str(ROOT / ".ci" / "constraints.txt")]
     run_to_end([*pip, *wanted], tmp_path, dict(os.environ))
     return python
 

@@ -94,6 +94,7 @@ def install(environment: dict[str, str], wanted: list[str], wheel: Path) -> None
     assert named != wanted, wanted
     python = environment["PATH"].partition(os.pathsep)[0] + "/python"
     pip = [sys.executable, "-m", "pip", "--python", python, "install", "-qq", "--no-compile"]
+    pip += ["--constraint", str(ROOT / ".ci" / "constraints.txt")]
     run_to_end([*pip, *named], wheel.parent, dict(os.environ))
 
 
