@@ -92,7 +92,6 @@ nav:
       - Performance: performance.md
       - Beside other queues: comparison.md
       - Design notes: design-notes.md
-      - Spark log: spark-log.md
   - Project:
       - Architecture: architecture.md
       - Contributing: contributing.md
