@@ -77,6 +77,7 @@ nav:
       - Metrics: metrics.md
   - Operations:
       - Install, upgrade, back up: operations.md
+      - Upgrading: upgrading.md
       - At 3 a.m.: troubleshooting.md
       - Operator tasks: operator-tasks.md
   - Reference:
