@@ -60,6 +60,7 @@ $$;
 comment on function pgbaton.enqueue_jobs(text, jsonb) is
 'Adds many jobs, each with its own options: an array of objects with the parameters of enqueue_job as keys. Jobs of one
 key keep the order of the array. Durations are interval text, instants ISO 8601 (UTC when they name no zone).
+Values are converted to the parameter''s type: the key 7 is "7", the priority "5" is 5, the delay 90 is 90 seconds.
 
 Returns a row for each job in input order, with one of these outcomes. enqueued: it was added. duplicate: the id is
 that of the earlier job (with on_duplicate error the call raises PB006 instead). rejected and the reason: the policy of

@@ -12,7 +12,7 @@ import json
 import operator
 import re
 import reprlib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from enum import Enum
@@ -281,18 +281,20 @@ def job_list(values: Iterable[NewJob] | None) -> Argument:
 def job_filter(value: JobFilter | JobSearch | None) -> Argument:
     if value is None:
         return None
-    wanted = _converted(value)
+    wanted = _converted(value, _IN_AN_OBJECT)
     is_text = isinstance(wanted.get("payload"), JsonText)
     return json_value(JsonText(write(wanted)) if is_text else wanted)
 
 
-def _converted(value: NewJob | JobFilter | JobSearch) -> dict[str, Any]:
+def _converted(
+    value: NewJob | JobFilter | JobSearch, converters: Mapping[str, Any]
+) -> dict[str, Any]:
     if not isinstance(value, Mapping):
         raise not_what_is_wanted(value, "an object", "a dict")
     found = {}
     for key, part in value.items():
         try:
-            found[key] = _IN_AN_OBJECT.get(key, _unchanged)(part)
+            found[key] = converters.get(key, _unchanged)(part)
         except TypeError as error:
             raise TypeError(f"{key}: {error}") from None
         except ValueError as error:
@@ -302,7 +304,7 @@ def _converted(value: NewJob | JobFilter | JobSearch) -> dict[str, Any]:
 
 def _numbered(number: int, job: NewJob) -> dict[str, Any]:
     try:
-        return _converted(job)
+        return _converted(job, _IN_A_JOB)
     except TypeError as error:
         raise TypeError(f"job {number}: {error}") from None
     except ValueError as error:
@@ -316,9 +318,10 @@ def _unchanged(value: Any) -> Any:
 def _headers(values: Mapping[str, str] | None) -> dict[str, str] | None:
     if values is None:
         return None
-    if not isinstance(values, Mapping):
-        raise not_what_is_wanted(values, "an object", "a dict of texts")
-    return dict(values)
+    try:
+        return dict(values)
+    except (TypeError, ValueError):
+        raise not_what_is_wanted(values, "an object", "a dict of texts") from None
 
 
 def _list_of(convert: Any) -> Any:
@@ -367,6 +370,26 @@ _IN_AN_OBJECT: Mapping[str, Any] = {
     "created_before": instant,
     "ended_after": instant,
     "ended_before": instant,
+}
+
+
+def _text_or_json(value: Any) -> Any:
+    return value if isinstance(value, int | float | list | tuple | dict) else text(value)
+
+
+def _or_literal(convert: Callable[[Any], Any], pattern: str) -> Callable[[Any], Any]:
+    """Also accepts a string that matches the pattern."""
+    matches = re.compile(rf"\s*({pattern})\s*", re.ASCII | re.IGNORECASE).fullmatch
+    return lambda value: value if isinstance(value, str) and matches(value) else convert(value)
+
+
+# enqueue_jobs converts these on the server, such as the key 7 to "7". Filters convert nothing.
+_IN_A_JOB: Mapping[str, Any] = {
+    **_IN_AN_OBJECT,
+    **dict.fromkeys(["singleton_key", "job_type", "dedup_id"], _text_or_json),
+    **dict.fromkeys(["priority", "max_attempts"], _or_literal(_number, r"[-+]?\d+")),
+    "retry_backoff": _or_literal(_switch, "t(rue)?|f(alse)?|y(es)?|no?|on|off|1|0"),
+    "tags": _list_of(lambda tag: tag if isinstance(tag, int | float | dict) else text(tag)),
 }
 
 

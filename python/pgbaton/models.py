@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from functools import lru_cache
@@ -561,10 +561,10 @@ class JobTotal:
     blocked_seconds: float
     lease_losses: int
     """Jobs that were taken back after the end of their lease; up to date, whatever counted_at."""
-    wait_jobs: list[int]
+    wait_jobs: list[int] = field(default_factory=list)
     """Ended jobs of each class by the time from when they were enqueued, or were due if that was
     later, to their last claim."""
-    wait_seconds: float
+    wait_seconds: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)

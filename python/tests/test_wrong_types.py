@@ -46,15 +46,15 @@ INTEGERS = ["5", 5.0, b"5", [5], timedelta(1), object]
 DURATIONS = [5, 1.5, True, time(1), NOW, ["1 hour"], b"1 hour", object]
 LISTS = ["ab", b"ab", {"a": 1}, 5, object]
 WRONG_FIELDS: dict[str, Any] = {
-    "priority": "5",
-    "singleton_key": 5,
-    "job_type": True,
-    "tags": [5],
+    "priority": "high",
+    "singleton_key": b"a",
+    "job_type": NOW,
+    "tags": [b"a"],
     "run_at": "2030-01-01",
     "delay": 5,
     "max_attempts": 5.0,
     "retry_delay": 1.5,
-    "retry_backoff": "yes",
+    "retry_backoff": "maybe",
     "backoff_schedule": [5],
     "dedup_id": b"a",
     "on_duplicate": object,
@@ -88,7 +88,7 @@ KINDS: dict[str, tuple[Any, list[Any]]] = {
         [{}],
         [*LISTS, ["a"], [5], *([{name: wrong}] for name, wrong in WRONG_FIELDS.items())],
     ),
-    "Mapping[str, str]": ({"a": "b"}, ["ab", 5, ["a"], [("a", "b")], object]),
+    "Mapping[str, str]": ({"a": "b"}, ["ab", 5, ["a"], [("a", "b", "c")], object]),
     "JobSearch": (
         {"queue": "a"},
         ["ab", 5, ["a"], {"ids": 5}, {"states": "failed"}, {"ended_after": date(2030, 1, 1)}],

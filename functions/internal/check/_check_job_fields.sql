@@ -10,11 +10,17 @@ begin
     cross join lateral jsonb_object_keys(e.job) as k (key)
     cross join lateral (select k.key, e.job -> k.key as value offset 0) as f
     where jsonb_typeof(f.value) <> 'null' and case
-        when f.key in ('payload', 'headers', 'keys_if_undelivered') then false
-        when f.key in ('priority', 'max_attempts') then jsonb_typeof(f.value) <> 'number'
-        when f.key = 'retry_backoff' then jsonb_typeof(f.value) <> 'boolean'
-        when f.key in ('tags', 'backoff_schedule') then jsonb_typeof(f.value) <> 'array'
-            or jsonb_path_exists(f.value, 'strict $[*] ? (@.type() != "string" && @.type() != "null")')
+        when f.key in ('payload', 'headers', 'keys_if_undelivered', 'singleton_key', 'job_type', 'dedup_id') then false
+        when f.key in ('priority', 'max_attempts', 'delay', 'retry_delay', 'debounce', 'max_wait')
+            then jsonb_typeof(f.value) not in ('number', 'string')
+        when f.key = 'retry_backoff' then jsonb_typeof(f.value) in ('array', 'object')
+        -- 20300101 is a date. A Unix time is not.
+        when f.key = 'run_at' then jsonb_typeof(f.value) <> 'string' and f.value::text !~ '^[0-9]{6,8}$'
+        when f.key in ('tags', 'backoff_schedule') then case jsonb_typeof(f.value)
+            when 'array' then jsonb_path_exists(f.value, 'strict $[*] ? (@.type() == "array")')
+            when 'string' then f.value #>> '{}' not like '%{%'  -- not an array literal
+            else true
+        end
         when f.key in ('after', 'after_ordinals') then jsonb_typeof(f.value) <> 'array'
             -- Who has no integers of 64 bits has ids as texts.
             or jsonb_path_exists(
@@ -43,5 +49,5 @@ begin
 end;
 $$;
 comment on function pgbaton._check_job_fields(jsonb) is
-'Raises 22023 unless what the jobs of a list have as key, priority and so on is of the type that it has in JSON: nothing
-is made a text or number of. Whether it is one that can be, such as an instant, is seen by who reads it.';
+'Raises 22023 if a field of a job has a JSON type that cannot be converted to the type of its parameter. _parse_jobs
+does the conversion and checks the values.';

@@ -13,7 +13,7 @@ import psycopg
 import typer
 
 from pgbaton._arguments import NewJob, SingleJob, job_list
-from pgbaton._json_text import JsonText, read_whole
+from pgbaton._json_text import JsonText, read_exact
 from pgbaton._text import sentence
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._hints import hint_of
@@ -272,7 +272,7 @@ def _of_one(
 def _job(text: str) -> dict[str, Any]:
     """The arguments that a line gives; its payload stays as it is written.
 
-    No other argument may hold a number that is not whole, so a float spoils none.
+    In other arguments, a number that a float would alter is refused.
     """
     members = parse_object(text, "line")
     if members is None:
@@ -282,7 +282,7 @@ def _job(text: str) -> dict[str, Any]:
         if name not in SingleJob.__annotations__:
             raise typer.BadParameter(f"enqueue_job has no parameter {name!r}")
         try:
-            job[name] = part if name == "payload" else read_whole(part)
+            job[name] = part if name == "payload" else read_exact(part)
         except ValueError as error:
             raise typer.BadParameter(f"{name}: {str(error).partition(';')[0]}") from error
     if isinstance(after := job.get("after"), list):  # an id may be a text, as in SQL

@@ -281,16 +281,21 @@ def cancel(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Cancel jobs: those that run are asked to stop, and keep their key until they have."""
+    """Cancel jobs: those that run are asked to stop, and keep their key until they have.
+
+    Ids may be combined with --tag: the named jobs and the tagged jobs are cancelled.
+    """
+    tags = search.pop("tags", None) if jobs else None
     needs_one(jobs, search, dry_run, reason)
     if not jobs:
         with client_of(dsn) as client:
             act(client, "cancel", search, what="cancelled", reason=reason, dry_run=dry_run,
                 yes=yes, as_json=as_json)  # fmt: skip
         return
-    confirm(f"Cancel {_several(jobs)}?", yes)
+    tagged = f" and all jobs with {', '.join(tags)}" if tags else ""
+    confirm(f"Cancel {_several(jobs)}{tagged}?", yes)
     with client_of(dsn) as client:
-        outcome = client.cancel_jobs(job_ids=jobs)
+        outcome = client.cancel_jobs(tags, jobs)
     if as_json:
         print_json(outcome)
         return

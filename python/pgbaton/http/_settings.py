@@ -63,12 +63,14 @@ class Settings:
     request_timeout: float = 30
     anyone: Caller = field(default=Caller(ALONE), init=False)
 
-    def caller_of(self, token: bytes | None) -> Caller | None:
+    def caller_of(self, token: str | bytes | None) -> Caller | None:
         """Who that is; None if nobody is known by it."""
         if self.callers is None:
             return self.anyone
         if token is None:
             return None
+        if isinstance(token, str):
+            token = token.encode()
         return self.callers.get(hashlib.sha256(token).hexdigest())
 
 

@@ -58,10 +58,12 @@ def checked(options: Mapping[str, str], use: Use) -> dict[str, str]:
     """The options by their lower-case names.
 
     Raises:
-        ValueError: one that does not exist here, with the nearest that does; or a path.
+        ValueError: one that does not exist here, with the nearest that does; a path to read.
     """
     given = {name.lower(): value for name, value in options.items()}
     known = {option.name.lower(): option.name for option in OPTIONS if use in option.uses}
+    if use in BOTH_WRITES:
+        given.pop("path", None)  # cannot be mistaken for the queue, which a write requires
     refuse_path(given)
     for name in sorted(set(given) - set(known) - SPARKS_OWN):
         raise ValueError(f'there is no option "{name}" for {use}: {_advice(name, known, use)}')
@@ -69,7 +71,7 @@ def checked(options: Mapping[str, str], use: Use) -> dict[str, str]:
 
 
 def refuse_path(given: Mapping[str, str]) -> None:
-    """Raises ValueError for what was given to load, save or start."""
+    """Raises ValueError for what was given to load."""
     for name in ("path", "paths"):
         if name in given:
             raise ValueError(

@@ -55,11 +55,9 @@ JOBS = {
     "headers that are no texts": b'{"headers": {"a": 1.10}}',
     "headers that are no object": b'{"headers": [1]}',
     "large headers": b'{"headers": {"a": "' + b"x" * 5000 + b'"}}',
-    "a number for a key": b'{"singleton_key": 5}',
-    "a text for a priority": b'{"priority": "5"}',
-    "a number for a tag": b'{"tags": [5]}',
+    "a list for a priority": b'{"priority": [5]}',
     "a number for a delay": b'{"delay": 5}',
-    "a text for a switch": b'{"retry_backoff": "yes"}',
+    "a text for a switch": b'{"retry_backoff": "maybe"}',
     "a key that a float would spoil": b'{"singleton_key": 1.10}',
     "an empty key": b'{"singleton_key": ""}',
     "a long dedup_id": b'{"dedup_id": "' + b"x" * 1025 + b'"}',
@@ -111,13 +109,13 @@ def check_refused(
 @pytest.mark.parametrize(
     ("line", "said"),
     [
-        ('{"singleton_key": 5}', "singleton_key: 5 is not a text: pass a text, in quotes"),
+        ('{"on_duplicate": 5}', "on_duplicate: 5 is not a text: pass a text, in quotes"),
         (
-            '{"priority": "5"}',
-            "priority: '5' is not an integer: pass a whole number, without quotes",
+            '{"priority": "x"}',
+            "priority: 'x' is not an integer: pass a whole number, without quotes",
         ),
         ('{"delay": 5}', "delay: 5 is not a duration: pass text as '90 seconds'"),
-        ('{"retry_backoff": "y"}', "retry_backoff: 'y' is not a boolean: pass true or false"),
+        ('{"retry_backoff": "x"}', "retry_backoff: 'x' is not a boolean: pass true or false"),
     ],
 )
 def test_a_wrong_type_is_told_in_words_of_json(

@@ -69,7 +69,8 @@ def sql(conn: psycopg.Connection[Any]) -> Surface:
             surface[f"{name}() columns"] = outputs
     for oid, name in conn.execute(RELATIONS):
         grants = named(grant for (grant,) in conn.execute(ACCESS, [ROLES, oid]))
-        surface[f"relation {name}"] = _columns(conn, oid) | grants
+        if grants or name == "audit":  # a view without grants is internal
+            surface[f"relation {name}"] = _columns(conn, oid) | grants
     _add_types(conn, surface, set().union(*surface.values()))
     return surface
 

@@ -1,0 +1,57 @@
+"""Values that earlier versions accepted. The recorded signatures do not cover them."""
+
+import hashlib
+import json
+
+import pytest
+from typer.testing import CliRunner
+
+from pgbaton import Client, JobTotal
+from pgbaton.cli import app
+from pgbaton.http import Caller, Settings
+
+
+def test_enqueue_jobs_converts_the_fields_of_a_job(conn):
+    client = Client(connection=conn)
+    client.create_fifo_queue("orders")
+    job = {"singleton_key": 7, "job_type": 1.5, "dedup_id": 8, "tags": [5, True]}
+    job |= {"priority": "5", "max_attempts": "2", "retry_backoff": "no", "headers": [("a", "b")]}
+    client.enqueue_jobs("orders", [job, {"singleton_key": "7"}, {"singleton_key": ("eu", 7)}])
+    first, other = sorted(client.claim_job_batch("w"), key=lambda claimed: claimed.id)
+    assert (first.singleton_key, other.singleton_key) == ("7", '["eu", 7]')
+    assert (first.job_type, first.tags, first.headers) == ("1.5", ["5", "true"], {"a": "b"})
+    assert (first.priority, first.max_attempts) == (5, 2)
+    assert client.job_id_of("orders", "8") == first.id
+    with pytest.raises(TypeError, match="singleton_key: 7 is not a text"):
+        client.retry_jobs("orders", {"singleton_key": 7})
+
+
+def test_job_lines_may_have_numeric_keys(dsn, conn):
+    client = Client(connection=conn)
+    client.create_fifo_queue("orders")
+    lines = '{"singleton_key": 7}\n{"singleton_key": 7.0}'
+    command = ["enqueue", "orders", "--jobs", "--lines", "-", "--dsn", dsn]
+    ids = CliRunner().invoke(app, command, input=lines).stdout.split()
+    assert [client.get_job(int(job)).singleton_key for job in ids] == ["7", "7.0"]
+
+
+def test_job_cancel_takes_ids_and_tags_together(dsn, conn):
+    client = Client(connection=conn)
+    client.create_queue("mail")
+    named, tagged, _ = (client.enqueue_job("mail", tags=[tag]) for tag in "abc")
+    command = ["job", "cancel", str(named), "--tag", "b", "--yes", "--json", "--dsn", dsn]
+    assert CliRunner().invoke(app, [*command, "--queue", "mail"]).exit_code == 2
+    outcome = json.loads(CliRunner().invoke(app, command).stdout)
+    assert outcome == {"cancelled_job_ids": [named, tagged], "unknown_job_ids": []}
+
+
+def test_a_job_total_can_be_built_without_wait_times():
+    total = JobTotal("mail", None, 0, 0, 0, 0, 0, 0, 0, [], [], 0.0, [], 0.0, 4)
+    assert (total.lease_losses, total.wait_jobs, total.wait_seconds) == (4, [], 0)
+
+
+def test_a_token_may_be_str_or_bytes():
+    caller = Caller("shop")
+    settings = Settings("", callers={hashlib.sha256("clé".encode()).hexdigest(): caller})
+    assert settings.caller_of("clé") is settings.caller_of("clé".encode()) is caller
+    assert settings.caller_of("other") is None
