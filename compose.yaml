@@ -33,7 +33,7 @@ services:
 
   install:
     <<: *pgbaton
-    command: [install]
+    command: [install, --upgrade]
     depends_on:
       database:
         condition: service_healthy

@@ -258,6 +258,12 @@ add column if not exists waits jsonb[];
 update pgbaton.spark_chunk set range_los = los, range_his = his
 where los is not null and range_los is null;
 
+-- Format 1 accepted any integer, which overflowed when a retry added attempts.
+update pgbaton.queue set max_attempts = 1000000000
+where max_attempts > 1000000000;
+update pgbaton.job set options.max_attempts = 1000000000  -- noqa: RF01, RF03
+where (options).max_attempts > 1000000000;
+
 -- Column order ----------------------------------------------------------------------------------
 -- Functions build rows by position. Columns are moved to the end in place, so the tables keep their grants. Rows with
 -- nothing to copy are not rewritten: streams of finished jobs rely on the xmin of job_error.

@@ -121,6 +121,12 @@ def test_the_command_says_what_it_did(empty_dsn: str) -> None:
     assert (again.exit_code, again.stderr) == (0, f"pgbaton {version} is installed already\n")
 
 
+def test_one_command_installs_or_upgrades(empty_dsn):
+    assert run("install", "--upgrade", "--dsn", empty_dsn).stderr.startswith("installed")
+    restamp(empty_dsn, "0.1.0")
+    assert run("install", "--upgrade", "--dsn", empty_dsn).stderr.startswith("upgraded")
+
+
 def test_the_command_does_not_drop_unasked(dsn: str) -> None:
     with psycopg.connect(dsn) as conn:
         conn.execute("create table pgbaton.marker ()")

@@ -57,7 +57,7 @@ begin
     );
     select string_agg(a.key, ', ') into v_unknown
     from jsonb_each_text(v_applied) as a
-    where a.key like 'migrations/%' and a.value <> coalesce(v_known ->> a.key, '');
+    where a.key like 'migrations/%' and not v_known ? a.key;
     if v_versions[1:1] > v_versions[2:2] or v_unknown is not null then
         raise exception using
             errcode = 'object_not_in_prerequisite_state',

@@ -64,9 +64,8 @@ class Client(
     With a DSN or a connection, threads may share a client and take turns, since one
     connection does one thing at a time; with a pool they work in parallel.
 
-    The first call raises IncompatibleServer when the database has another version of pgbaton:
-    while it is 0.x, the first two numbers must be those of this package, or the database one minor
-    version ahead.
+    The first call raises IncompatibleServer when the database has an earlier minor version of
+    pgbaton than this package.
     """
 
     def __init__(

@@ -36,11 +36,16 @@ def install(
         bool, typer.Option("--replace", help="Drop the schema pgbaton with all its jobs first.")
     ] = False,
     yes: Yes = False,
+    or_upgrade: Annotated[
+        bool, typer.Option("--upgrade", help="Upgrade instead if pgbaton is installed already.")
+    ] = False,
 ) -> None:
     """Install the schema pgbaton in one transaction."""
     if replace:
         confirm("Drop the schema pgbaton with all its jobs?", yes)
     with psycopg.connect(dsn, autocommit=True) as conn:
+        if or_upgrade and not replace and installer.installed(conn):
+            return upgrade(dsn)
         note_outcome(installer.install(conn, replace=replace))
         if conn.execute("select where to_regrole('pgbaton_operator') is null").fetchall():
             say(

@@ -6,7 +6,7 @@ import frozen
 import psycopg
 import pytest
 from invariants import assert_sound
-from routes import Upgrade
+from routes import FROM_FORMAT_1, Upgrade, routes
 
 READS = [
     "select to_jsonb(j) || to_jsonb(pgbaton.get_job(j.id)) from pgbaton.jobs as j order by j.id",
@@ -160,3 +160,18 @@ def test_spark_runs_resume_and_are_not_repeated(conn):
     assert call(conn, "spark_commit('staged', %s, 3)", [STAGED]) == [(3, 0, 0)]
     conn.execute("reset role")
     assert len(claim(conn, "spark", 100)) == 2 + 2 + 3
+
+
+@routes(FROM_FORMAT_1[0])
+def test_the_largest_attempt_limit_of_format_1_can_be_retried(route):
+    dsn = route.install(route.old, "attempts")
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        call(conn, "create_queue('q', max_attempts => 2147483647)")
+        call(conn, "enqueue_job('q')")
+        call(conn, "enqueue_job('q', max_attempts => 2147483647)")
+        route.upgrade(dsn)
+        for job, token, _ in claim(conn, "q", 2):
+            call(conn, "fail_job(%s, 'no', %s, false)", job, token)
+        call(conn, "retry_jobs('q')")
+        call(conn, "update_queue('q', lease => '1 h')")
+        assert len(claim(conn, "q", 2)) == 2
