@@ -17,12 +17,12 @@ import _assemble  # noqa: E402
 
 
 def following(version: str) -> str:
-    """0.2.0.dev1 is followed by 0.2.0.dev2, and the release 0.2.0 by 0.3.0.dev0."""
+    """0.2.0.dev1 is followed by 0.2.0.dev2, and the release 0.2.0 by 0.2.1.dev0."""
     release, _, development = version.partition(".dev")
     if development:
         return f"{release}.dev{int(development) + 1}"
-    major, minor, _ = release.split(".")
-    return f"{major}.{int(minor) + 1}.0.dev0"
+    major, minor, patch = release.split(".")
+    return f"{major}.{minor}.{int(patch) + 1}.dev0"
 
 
 def append_new(file: Path, entries: dict[str, str]) -> None:

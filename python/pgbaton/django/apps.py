@@ -36,7 +36,7 @@ def upgrade(using: str, plan: Any = None, verbosity: int = 1, **options: Any) ->
     """Before `migrate`, so that the application's migrations can use new functions."""
     from pgbaton.django._migrating import upgrade_installed
 
-    upgrade_installed(using, plan, verbosity, options.get("stdout", sys.stdout))
+    upgrade_installed(using, plan, verbosity, options.get("stdout") or sys.stdout)
 
 
 def create_queues(sender: AppConfig, using: str, plan: Any = None, **_: Any) -> None:
