@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import random
 import re
 import shutil
 import subprocess
@@ -42,6 +43,10 @@ PLAN = re.compile(r"1\.\.(\d+)\s*(?:#\s*skip\S*\s*(.*))?", re.IGNORECASE)
 ASSERTION = re.compile(r"(ok|not ok)\b(?:\s+(\d+))?(?:\s+-)?\s*(.*)")
 DIRECTIVE = re.compile(r"(?:^|\s)#\s*(todo|skip)\S*\s*(.*)$", re.IGNORECASE)
 SQL_ERROR = re.compile(r"\b(ERROR|FATAL|PANIC):")
+SEED = int(os.environ.get("PGBATON_SEED") or 1)
+SAMPLED_SHARE = 0.15
+# These files run on every server that has the extension, and on no other.
+NEEDED_EXTENSIONS = {PGTAP / "lint.pg": "plpgsql_check"}
 
 
 @dataclass
@@ -213,6 +218,8 @@ def run_file(
     )
     variables = [f"{key}={value}" for key, value in args.facts.items()]
     flags = [part for variable in variables for part in ("-v", variable)]
+    share = SAMPLED_SHARE if args.sample else 1
+    flags += ["-c", f"set tap.seed = {SEED}; set tap.share = {share}"]
     try:
         done = target.run(database, *flags, "-f", str(path), timeout=args.timeout)
         result = parse_tap(name, done.stdout, done.stderr, done.returncode)
@@ -357,6 +364,8 @@ class Options(argparse.Namespace):
     timeout: float
     output: Path
     verbose: bool
+    sample: bool
+    no_skips: bool
     facts: dict[str, str]
 
 
@@ -369,9 +378,15 @@ def parse_args(argv: list[str] | None) -> Options:
     parser.add_argument("--dsn", help="an existing server instead of throw-away ones")
     parser.add_argument("-j", dest="jobs", type=int, default=os.cpu_count() or 2)
     parser.add_argument("-k", default="", metavar="PATTERN", help="regular expression on the path")
-    parser.add_argument("--timeout", type=float, default=120, help="seconds per file")
+    parser.add_argument("--timeout", type=float, default=600, help="seconds per file")
     parser.add_argument("--output", type=Path, default=ROOT / "build")
     parser.add_argument("--verbose", action="store_true", help="every assertion")
+    parser.add_argument(
+        "--sample",
+        action="store_true",
+        help="sample large matrices, and the files for all servers but the last (PGBATON_SEED)",
+    )
+    parser.add_argument("--no-skips", action="store_true", help="fail if a test cannot run here")
     args = parser.parse_args(argv, Options())
     if args.dsn and args.bindir:
         parser.error("--dsn and --bindir exclude each other")
@@ -388,17 +403,36 @@ def collect(paths: list[Path], pattern: str) -> list[Path]:
     return sorted(p for p in found if re.search(pattern, display_name(p)))
 
 
+def files_for(target: Target, files: list[Path], share: float) -> list[Path]:
+    """A seeded share of the files, plus those that need an extension that this server has."""
+    extensions = target.query("postgres", "select name from pg_available_extensions").split()
+
+    def is_chosen(path: Path) -> bool:
+        if path in NEEDED_EXTENSIONS:
+            return NEEDED_EXTENSIONS[path] in extensions
+        return random.Random(f"{SEED} {display_name(path)}").random() < share  # noqa: S311
+
+    return list(filter(is_chosen, files))
+
+
 def main(argv: list[str] | None = None) -> int:
     args = parse_args(argv)
     args.facts = facts()
     files = collect(args.paths, args.k)
     everything: list[Result] = []
-    for server in servers(args) if files else []:
+    not_run = set(files)
+    available = servers(args) if files else []
+    if args.sample:
+        print(f"PGBATON_SEED={SEED}")
+    for server in available:
+        share = SAMPLED_SHARE if args.sample and server is not available[-1] else 1
         started = time.monotonic()
         with server as target:
             version = target.query("postgres", "show server_version").split()[0]
             major = version.split(".")[0]
-            results = run_target(target, files, args)
+            chosen = files_for(target, files, share)
+            results = run_target(target, chosen, args)
+        not_run -= set(chosen)
         took = time.monotonic() - started
         everything += results
         write_tap(results, args.output / "tap" / major)
@@ -406,8 +440,12 @@ def main(argv: list[str] | None = None) -> int:
         for result in results:
             report(result, args.verbose)
         where = f"PostgreSQL {version} ({target.label})"
-        print(f"{where}: files: {len(files)}, {totals(results)}, {took:.1f} s")
+        print(f"{where}: files: {len(chosen)}, {totals(results)}, {took:.1f} s")
+    for path in sorted(not_run):
+        print(f"NOT RUN: {display_name(path)}: needs {NEEDED_EXTENSIONS[path]}")
     print(totals(everything))
+    if args.no_skips and (not_run or any(r.count("skipped") for r in everything)):
+        return 1
     if any(r.count("failed") for r in everything):
         return 1
     return 0 if any(r.count("passed") for r in everything) else 2

@@ -175,6 +175,21 @@ def test_only_skipped_is_no_test(run: Runner) -> None:
     assert run(skip="select plan(1); select skip('because', 1);").code == 2
 
 
+def test_no_skips_makes_a_skip_a_failure(run: Runner) -> None:
+    assert run("--no-skips", good=GOOD, skip="select plan(1); select skip('no', 1);").code == 1
+
+
+@pytest.mark.parametrize(("options", "cases"), [([], "1000 and 1000"), (["--sample"], "1 and 300")])
+def test_a_matrix_is_sampled_only_on_request(run: Runner, options: list[str], cases: str) -> None:
+    matrix = f"""\\i '{RUNNER.parent}/lib/sampling.sql'
+        select plan(1);
+        select ok(count(*) between {cases})
+        from generate_series(1, 1000) as n where tap.is_sampled(n::text);
+    """  # noqa: S608
+    done = run(*options, matrix=matrix)
+    assert done.code == 0, done.output
+
+
 def test_no_database_is_left(run: Runner, server: embedded.Server) -> None:
     run(good=GOOD, bad="select 1/0;")
     psql = [str(server.bindir / "psql"), "-XAtc", "select datname from pg_database", server.dsn()]
