@@ -8,9 +8,10 @@ A server that was asked for and is not there is an error, not a skip.
 
 from __future__ import annotations
 
+import gc
 import os
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from typing import Any, LiteralString
 
@@ -20,10 +21,34 @@ import pytest
 from invariants import assert_sound, empty, empty_public
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
+from sampling import IS_PROOF
+from session_pool import SessionPool
 from sessions import Clock, Session
 
 from pgbaton.embedded import temporary_server
 from pgbaton.install import install
+
+pytest_plugins = ["prerequisites", "pytester", "sampling"]
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Imported modules live until the end, so the garbage collector need not scan them."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "slow: run by make test-slow and CI, not by make test")
+
+
+def pytest_itemcollected(item: pytest.Function) -> None:
+    if "browser" in item.fixturenames:
+        item.add_marker(pytest.mark.slow)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -95,7 +120,9 @@ def make_database(server_dsn: str) -> Iterator[Callable[[str], str]]:
 
     def make(template: str = "template1") -> str:
         name = f"pgbaton_test_{uuid.uuid4().hex[:12]}"
-        run_as_admin(server_dsn, "create database {} template {}", name, template)
+        run_as_admin(
+            server_dsn, "create database {} template {} strategy file_copy", name, template
+        )
         made.append(name)
         return make_conninfo(server_dsn, dbname=name)
 
@@ -132,22 +159,29 @@ def races_dsn(server_dsn: str, template: str) -> Iterator[str]:
     drop_database(server_dsn, name)
 
 
+@pytest.fixture(scope="module")
+def session_pool(races_dsn: str) -> Iterator[SessionPool]:
+    """`make proof` gives every test new backends."""
+    with psycopg.connect(races_dsn, autocommit=True) as observer:
+        pool = SessionPool(races_dsn, observer, size=0 if IS_PROOF else 6)
+        yield pool
+        pool.close()
+
+
 @pytest.fixture
-def open_session(races_dsn: str) -> Iterator[Callable[[], Session]]:
+def open_session(session_pool: SessionPool) -> Iterator[Callable[[], Session]]:
     """Opens sessions to a database in which nothing was enqueued yet."""
     opened: list[Session] = []
-    with psycopg.connect(races_dsn, autocommit=True) as observer:
-        empty(observer)
-        empty_public(observer)
+    empty(session_pool.observer)
+    empty_public(session_pool.observer)
 
-        def open_one() -> Session:
-            opened.append(Session(races_dsn, observer))
-            return opened[-1]
+    def open_one() -> Session:
+        opened.append(session_pool.acquire())
+        return opened[-1]
 
-        yield open_one
-        for session in opened:
-            observer.execute("select pg_terminate_backend(%s)", [session.pid])
-            session.close()
+    yield open_one
+    for session in opened:
+        session_pool.release(session)
 
 
 @pytest.fixture

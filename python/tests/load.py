@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import time
 from collections import Counter
 from collections.abc import Callable
 from threading import Event
 from typing import Any
 
 import psycopg
+from polling import poll
 
 Connection = psycopg.Connection[Any]
 SECONDS = 60
@@ -16,10 +16,7 @@ SECONDS = 60
 
 def wait_until(holds: Callable[[], object], what: str) -> None:
     """Returns once it holds; asks again and again, and says what it waited for when it gives up."""
-    give_up = time.monotonic() + SECONDS
-    while not holds():
-        assert time.monotonic() < give_up, f"waited in vain: {what}"
-        time.sleep(0.01)
+    poll(holds, SECONDS, what)
 
 
 def rows(conn: Connection, call: str, *args: Any, columns: str = "*") -> list[Any]:

@@ -60,6 +60,7 @@ class Session:
         self.pid = self.conn.info.backend_pid
         self._observer = observer
         self._thread = futures.ThreadPoolExecutor(1)
+        self._started: futures.Future | None = None
 
     def blockers(self) -> list[int]:
         return self._observer.execute("select pg_blocking_pids(%s)", [self.pid]).fetchone()[0]
@@ -72,7 +73,8 @@ class Session:
         return self.rows(query, *args, **named)[0][0]
 
     def start(self, query: LiteralString, *args: Any, **named: Any) -> Waiting:
-        return Waiting(self, self._thread.submit(self.rows, query, *args, **named))
+        self._started = self._thread.submit(self.rows, query, *args, **named)
+        return Waiting(self, self._started)
 
     def refusal(self, query: LiteralString, *args: Any) -> str | None:
         """The SQLSTATE that the call fails with, None if it does not fail."""
@@ -150,6 +152,20 @@ class Session:
                 next(iter(tokens), None),
             )
         ]
+
+    def reset(self) -> bool:
+        """Discards all session state. False if the session is busy, in a transaction or dead."""
+        is_idle = self.conn.info.transaction_status == psycopg.pq.TransactionStatus.IDLE
+        if not is_idle or (self._started and not self._started.done()):
+            return False
+        try:
+            self.conn.execute("discard all", prepare=False)
+            # Unflushed statistics would count as reads of the next transaction.
+            self.rows(f"set statement_timeout = '{SECONDS}s'; select pg_stat_force_next_flush()")
+            list(self.conn.notifies(timeout=0))
+        except psycopg.OperationalError:
+            return False
+        return True
 
     def close(self) -> None:
         self._thread.shutdown(wait=False, cancel_futures=True)

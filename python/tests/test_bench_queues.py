@@ -50,6 +50,7 @@ def filled(queue: Queue, dsn: str, *fills: Fill) -> None:
 
 
 @pytest.mark.parametrize("singly", [False, True])
+@pytest.mark.slow
 def test_two_consumers_do_every_job_once(installed: tuple[Queue, str], singly: bool) -> None:
     queue, dsn = installed
     fill = Fill(300, singly=singly, batch=7)

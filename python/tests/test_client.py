@@ -522,6 +522,7 @@ def test_what_a_policy_rejects_is_told_job_by_job(client: Client) -> None:
     assert outcomes[1].job_id is None
 
 
+@pytest.mark.slow
 def test_a_batch_of_100_000_is_one_call(client: Client) -> None:
     ids = client.enqueue_batch("mail", ({"n": n} for n in range(100_000)))
     assert len(set(ids)) == 100_000

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import signal
 import subprocess
 import time
@@ -17,6 +16,7 @@ from urllib.parse import quote, urlencode
 
 import psycopg
 import pytest
+from prerequisites import require
 from psql_pages import comparable, run, steps
 from psycopg.conninfo import conninfo_to_dict
 
@@ -30,14 +30,7 @@ PATIENCE = 90
 BEYOND_DOUBLES = 2**53 + 1
 LEASE = 3
 Conn = psycopg.Connection[Any]
-
-
-def test_what_the_tests_need_is_here() -> None:
-    """make tools installs the programs, make build/node the driver for Node."""
-    for program in ("node", "java", "javac"):
-        assert shutil.which(program), f"no {program}: run make tools"
-    assert JAR.is_file(), "no JDBC driver: run make tools"
-    assert (ROOT / "build" / "node" / "node_modules" / "pg").is_dir(), "run make build/node"
+NEEDS = {"node": ["node", ROOT / "build/node/node_modules/pg"], "java": ["java", "javac", JAR]}
 
 
 @dataclass(frozen=True)
@@ -70,6 +63,7 @@ def jdbc_url(dsn: str, **more: str) -> str:
 
 @pytest.fixture(scope="module", params=["node", "java"])
 def language(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Language:
+    require(*NEEDS[request.param])
     folder = tmp_path_factory.mktemp(request.param)
     sources = [EXAMPLES / name for name in NAMES[request.param]]
     for source in sources:
@@ -343,6 +337,7 @@ def plain_client(dsn: str) -> Iterator[Client]:
 
 
 def test_traps_of_node(dsn: str, plain_client: Client, tmp_path: Path) -> None:
+    require(*NEEDS["node"])
     plain_client.enqueue_job("mail")
     (tmp_path / "node_modules").symlink_to(ROOT / "build" / "node" / "node_modules")
     (tmp_path / "traps.mjs").write_text(NODE_TRAPS)
@@ -352,6 +347,7 @@ def test_traps_of_node(dsn: str, plain_client: Client, tmp_path: Path) -> None:
 
 
 def test_traps_of_java(dsn: str, plain_client: Client, tmp_path: Path) -> None:
+    require(*NEEDS["java"])
     (tmp_path / "Traps.java").write_text(JAVA_TRAPS)
     subprocess.run(["javac", "-d", tmp_path, tmp_path / "Traps.java"], check=True)
     java = ["java", "-cp", f"{JAR}:{tmp_path}", "Traps"]

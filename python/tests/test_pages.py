@@ -18,6 +18,7 @@ from typing import Any
 import psycopg
 import pytest
 import yaml
+from prerequisites import require
 from psql_pages import run, steps
 from psycopg.conninfo import make_conninfo
 from typer.testing import CliRunner
@@ -149,6 +150,7 @@ def test_the_installation_of_the_readme(dsn: str) -> None:
 
 
 def test_the_http_of_the_guide(dsn: str) -> None:
+    require("curl")
     texts = ("\n".join(shell_lines(text)).strip() for text in blocks("docs/http.md", "sh"))
     serve, *several = texts
     calls = "\n".join(several)
@@ -170,6 +172,7 @@ def test_the_http_of_the_guide(dsn: str) -> None:
 
 
 def test_the_tokens_of_the_guide(dsn: str, conn: psycopg.Connection[Any], tmp_path: Path) -> None:
+    require("curl")
     [tokens], [grants] = blocks("docs/http.md", "toml"), blocks("docs/http.md", "sql")
     names = {"shop": f"shop_{conn.info.dbname}", "gateway": f"gateway_{conn.info.dbname}"}
     for name, unique in names.items():

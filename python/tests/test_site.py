@@ -49,6 +49,7 @@ def hook() -> ModuleType:
     return module
 
 
+@pytest.mark.slow
 def test_every_page_is_there(site: Path) -> None:
     pages = {page.stem for page in (ROOT / "docs").glob("*.md")}
     assert pages | {"index", "changelog", "license"} <= {page.stem for page in site.glob("*.html")}
@@ -56,6 +57,7 @@ def test_every_page_is_there(site: Path) -> None:
     assert {page for page in pages if f'href="{page}.html' not in home} == set()
 
 
+@pytest.mark.slow
 def test_the_docstrings_are_in_it(site: Path) -> None:
     calls = (site / "python-reference.html").read_text("utf-8")
     for name in (
@@ -70,6 +72,7 @@ def test_the_docstrings_are_in_it(site: Path) -> None:
         assert f'id="pgbaton.{name}"' in results
 
 
+@pytest.mark.slow
 def test_nothing_is_loaded_from_a_network(site: Path) -> None:
     files = [*site.rglob("*.html"), *site.rglob("*.css")]
     assert len(files) > 15

@@ -56,6 +56,7 @@ def python(tmp_path: Path) -> str:
 
 
 @pytest.mark.skipif(sys.version_info >= (3, 12), reason="the tests themselves run with Django 6")
+@pytest.mark.proof
 def test_the_tests_of_the_backend_pass_with_django_6(python: str) -> None:
     version = run_to_end([python, "-c", "import django; print(django.VERSION[0])"], ROOT, {})
     assert version == "6\n"

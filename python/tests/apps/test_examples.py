@@ -182,6 +182,7 @@ def answers(address: str) -> bool:
     return True
 
 
+@pytest.mark.slow
 def test_sqlalchemy(follow: Callable[..., Shell], wheel: Path, tmp_path: Path) -> None:
     shell = follow(commands_of("sqlalchemy.md"), ROOT)
     setup, order, work = shell.commands
@@ -199,6 +200,7 @@ def test_sqlalchemy(follow: Callable[..., Shell], wheel: Path, tmp_path: Path) -
     assert "4 passed" in Shell([], tmp_path, shell.environment).run("pytest -q -W error")
 
 
+@pytest.mark.slow
 def test_fastapi(follow: Callable[..., Shell]) -> None:
     shell = follow(commands_of("fastapi.md"), ROOT)
     setup, serve, work = shell.commands
@@ -223,6 +225,7 @@ def test_fastapi(follow: Callable[..., Shell]) -> None:
         )
 
 
+@pytest.mark.slow
 def test_flask(follow: Callable[..., Shell]) -> None:
     shell = follow(commands_of("flask.md"), ROOT)
     setup, serve, work = shell.commands
@@ -241,6 +244,7 @@ def test_flask(follow: Callable[..., Shell]) -> None:
         assert MAIL in worker.read_text()
 
 
+@pytest.mark.slow
 def test_django(follow: Callable[..., Shell]) -> None:
     shell = follow(commands_of("django.md"), SHOP)
     migrate, serve, work = shell.commands
@@ -263,6 +267,7 @@ def test_django(follow: Callable[..., Shell]) -> None:
             until(lambda: client.queue_stats("parcels")[0].completed == 2, worker)
 
 
+@pytest.mark.slow
 def test_webhooks(follow: Callable[..., Shell]) -> None:
     shell = follow(commands_in("ordered_webhooks.py"), ROOT)
     [command] = shell.commands
@@ -327,6 +332,7 @@ def without_indents(text: str) -> str:
     return "\n".join(line.strip() for line in text.splitlines() if line.strip())
 
 
+@pytest.mark.slow
 def test_the_types_of_the_django_project_are_right(
     run: Callable[..., str], environment: dict[str, str], tmp_path: Path
 ) -> None:

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cache
 
 import psycopg
 import pytest
 from commands import Command
 from invariants import empty
 from psycopg.conninfo import make_conninfo
+from typer.main import get_command
 from typer.testing import CliRunner
 
 from pgbaton import Client
+
+# CliRunner would build the whole command tree again for each invocation.
+cached_command = cache(get_command)
 
 
 @pytest.fixture(scope="session")
@@ -43,4 +48,5 @@ def client(dsn: str) -> Iterator[Client]:
 @pytest.fixture
 def run(monkeypatch: pytest.MonkeyPatch) -> Command:
     monkeypatch.delenv("COLUMNS", raising=False)  # which other tests' libraries may set
+    monkeypatch.setattr("typer.testing._get_command", cached_command)
     return Command(CliRunner())

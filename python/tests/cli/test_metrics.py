@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 import subprocess
 import sys
 from collections import defaultdict
@@ -19,6 +18,7 @@ import psycopg
 import pytest
 import yaml
 from commands import Command, fail_one
+from prerequisites import require
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.parser import text_string_to_metric_families
 
@@ -324,7 +324,7 @@ def test_every_alert_says_what_to_do() -> None:
 
 
 def test_prometheus_itself_takes_them(busy: Client, tmp_path: Path) -> None:
-    assert shutil.which("promtool"), "apt-get install prometheus"
+    require("promtool")
 
     def promtool(*arguments: str, input: str | None = None, says: str = "") -> None:
         done = subprocess.run(

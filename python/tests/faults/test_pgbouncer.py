@@ -21,6 +21,7 @@ import psycopg
 import pytest
 from crashing import is_up
 from load import wait_until
+from prerequisites import require
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from test_contract import public_names
 from whole_contract import call_everything, each_call
@@ -50,7 +51,7 @@ pidfile = {home}/pid
 
 
 def bouncer_version() -> tuple[int, ...]:
-    assert PROGRAM, "pgbouncer is missing: apt-get install pgbouncer"
+    require("pgbouncer")
     said = subprocess.run([PROGRAM, "--version"], capture_output=True, text=True, check=True)
     found = re.search(r"PgBouncer (\d+)\.(\d+)", said.stdout)
     assert found, said.stdout

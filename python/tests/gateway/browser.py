@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import re
+import shutil
 from collections.abc import Iterator
 from typing import Any
 
 from playwright.sync_api import Browser, Locator, Page, Route, expect
 from serving import Served
 
-CHROMIUM = "/usr/bin/chromium"
+# The full browser also renders its own window for every context, which costs more than most tests.
+CHROMIUM = shutil.which("chromium-headless-shell") or shutil.which("chromium") or "chromium"
 FLAGS = [
     "--no-sandbox",
     "--disable-gpu",
@@ -19,12 +21,14 @@ FLAGS = [
     "--disable-component-update",
     "--disable-sync",
 ]
+TIMEOUT_MS = 30_000
+expect.set_options(timeout=TIMEOUT_MS)
 
 
 def opened(browser: Browser, served: Served, **options: Any) -> Iterator[Page]:
     """A page that must neither complain nor ask another server for anything."""
     context = browser.new_context(**options)
-    context.set_default_timeout(20_000)
+    context.set_default_timeout(TIMEOUT_MS)
     page = context.new_page()
     complaints: list[str] = []
     page.on("console", lambda said: complaints.append(said.text) if said.type == "error" else None)

@@ -11,6 +11,7 @@ import psycopg
 import pytest
 from browser import CHROMIUM, FLAGS, opened
 from playwright.sync_api import Browser, Page, sync_playwright
+from prerequisites import require
 from serving import QUICK, Served, database, serving
 
 from pgbaton import Client
@@ -90,7 +91,7 @@ def queue(client: Client) -> Iterator[str]:
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
     """Of one module: while it is open it has an event loop, and other modules run their own."""
-    assert Path(CHROMIUM).exists(), "apt-get install chromium"
+    require(CHROMIUM)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
         yield browser

@@ -8,11 +8,11 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from time import monotonic, sleep
 from typing import Any
 
 import httpx
 import psycopg
+from polling import poll
 from psycopg.conninfo import make_conninfo
 
 # A cleanup would come between.
@@ -91,12 +91,7 @@ def messages(stream: Iterator[Event]) -> Iterator[dict[str, Any]]:
 
 def until(condition: Callable[[], Any], seconds: float = 30) -> Any:
     """What it says once it is true."""
-    give_up = monotonic() + seconds
-    while monotonic() < give_up:
-        if found := condition():
-            return found
-        sleep(0.01)
-    raise AssertionError("it never became true")
+    return poll(condition, seconds)
 
 
 @contextmanager

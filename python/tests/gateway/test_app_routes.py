@@ -11,6 +11,7 @@ import httpx
 import psycopg
 import pytest
 from app_routes import OPEN, all_routes, path_of, targets
+from sampling import sampled
 from serving import QUICK, Served, database, serving
 
 from pgbaton import Client
@@ -132,7 +133,9 @@ def test_no_route_is_answered_without_a_token_that_is_known(world: World) -> Non
     count = 0
     for target in targets(world.parameters, *METHODS):
         own = target.method in (target.route.methods or ())
-        for headers in NO_TOKENS if own else NO_TOKENS[:2]:
+        malformed = sampled(NO_TOKENS[2:], 2, target.path)
+        plain = NO_TOKENS[:2]
+        for headers in [*plain, *malformed] if own else sampled(plain, 1, target.path):
             answer = ask(world.guarded, target.method, target.path, headers)
             wanted = 200 if target.is_open else 401
             assert answer.status_code == wanted, (target, headers)
@@ -193,6 +196,8 @@ def test_the_digest_sees_what_calls_change(world: World) -> None:
 @pytest.mark.parametrize("method", ["HEAD", "OPTIONS"])
 def test_who_only_asks_what_there_is_changes_nothing(world: World, method: str) -> None:
     """No message is taken, nobody lies down to sleep, nothing is counted or recovered."""
+    with Client(world.dsn) as client:
+        client.job_totals(max_age="0")  # or /metrics refreshes them once they are a minute old
     before = world.contents()
     asked = 0
     for served in (world.open, world.guarded.of("shop")):
@@ -249,6 +254,7 @@ def test_the_names_are_those_of_the_routes() -> None:
 
 
 @pytest.mark.parametrize("name", SHORT)
+@pytest.mark.sample(8)
 def test_a_queue_called_like_a_route_is_guarded_like_any(world: World, name: str) -> None:
     with Client(world.dsn) as client:
         client.create_queue(name)

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 from browser import VIEWS, go, opened, row, show_job
 from playwright.sync_api import Browser, Page, expect
+from prerequisites import require
 from serving import Served, database, serving
 
 from pgbaton import Client, _assemble
@@ -39,7 +40,7 @@ class Desk:
 
 @pytest.fixture(scope="module")
 def desk(server_dsn: str, template: str) -> Iterator[Desk]:
-    assert AXE.is_file(), "no axe-core: run make build/axe"
+    require(AXE)
     with database(server_dsn, template, "axe") as dsn, Client(dsn) as client:
         client.create_fifo_queue("orders", max_attempts=2, backoff_schedule=["0 s"])
         client.create_queue("mail", max_attempts=2)
@@ -96,11 +97,13 @@ def violations(page: Page) -> list[str]:
     ]
 
 
+@pytest.mark.sample(1)
 def test_it_finds_what_is_wrong(page: Page) -> None:
     page.evaluate("document.querySelector('nav').append(document.createElement('button'))")
     assert any("button-name" in found for found in violations(page))
 
 
+@pytest.mark.sample(1)
 def test_every_view(page: Page) -> None:
     expect(row(page, "queues", "mail")).to_be_visible()
     found = {}
@@ -125,6 +128,7 @@ def test_a_job_with_all_that_opens(page: Page, desk: Desk, which: str) -> None:
     assert violations(page) == []
 
 
+@pytest.mark.sample(1)
 def test_questions_and_answers(page: Page) -> None:
     line = row(page, "queues", "mail")
     line.get_by_role("button", name="Limits of queue mail").click()
@@ -137,6 +141,7 @@ def test_questions_and_answers(page: Page) -> None:
     page.keyboard.press("Escape")
 
 
+@pytest.mark.sample(1)
 def test_what_is_said(page: Page, desk: Desk) -> None:
     go(page, "queues")
     for is_bad in (False, True):
@@ -155,6 +160,7 @@ def test_what_is_said(page: Page, desk: Desk) -> None:
 
 
 @pytest.mark.parametrize("look", LOOKS)
+@pytest.mark.sample(1)
 def test_signing_in(browser: Browser, guarded: Served, look: str) -> None:
     for page in opened(browser, guarded, **LOOKS[look]):
         page.get_by_label("Token").fill("wrong")

@@ -11,7 +11,7 @@ from typing import Any
 
 import psycopg
 import pytest
-from browser import VIEWS, go, opened, row, show_job
+from browser import VIEWS, Held, go, opened, row, show_job
 from exact import PAYLOAD
 from load import wait_until
 from playwright.sync_api import Browser, Locator, Page, expect
@@ -126,6 +126,7 @@ def test_blocked_keys_are_filtered_and_paged(crowd: Page) -> None:
 
 
 @pytest.mark.parametrize("width", [375, 800, 1057, 1280])
+@pytest.mark.sample(1)
 def test_every_view_fits(browser: Browser, crowded: tuple[Served, Client], width: int) -> None:
     for page in opened(browser, crowded[0], viewport={"width": width, "height": 800}):
         expect(row(page, "queues", "orders")).to_be_visible()
@@ -214,8 +215,10 @@ def test_what_goes_on_can_be_stopped(crowd: Page, crowded: tuple[Served, Client]
     go(crowd, "dead").get_by_label("Queue", exact=True).select_option("mail")
     crowd.get_by_role("button", name="Skip all dead letters of mail").click()
     expect(crowd.get_by_role("dialog", name="Skip 20,000 jobs?")).to_be_visible()
+    held = Held(crowd, re.compile("/ui/act"), after=1)
     answer(crowd, "Skip all")
     crowd.get_by_role("button", name="Stop").click()
+    held.let_go()
     expect(said(crowd)).to_have_text(
         re.compile(r"Stopped\. Skipped [\d,]+ jobs\. The others are as they were\.")
     )

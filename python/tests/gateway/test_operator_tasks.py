@@ -263,6 +263,7 @@ def test_there_are_twenty() -> None:
 
 
 @pytest.mark.parametrize("number", TASKS)
+@pytest.mark.sample(4)
 def test_a_task_takes_as_many_steps_as_the_page_says(scene: Scene, number: int) -> None:
     TASKS[number](scene)
     assert scene.page.evaluate("window.steps") == STEPS[number]

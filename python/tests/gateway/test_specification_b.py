@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-import shutil
 import subprocess
 from datetime import timedelta
 from typing import Any
 
 import psycopg
 import pytest
+from prerequisites import require
 from serving import Served, messages, serving
 
 from pgbaton import Client
@@ -76,7 +76,7 @@ class Shell:
 
 @pytest.fixture
 def curl(gateway: Served, client: Client, gateway_dsn: str) -> Shell:
-    assert shutil.which("curl"), "apt-get install curl"
+    require("curl")
     return Shell(gateway, client, gateway_dsn)
 
 

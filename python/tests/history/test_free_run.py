@@ -2,20 +2,17 @@
 
 from __future__ import annotations
 
-import os
-import random
-
 import pytest
 from controller import free_run
 from free_run import report
 from proof import record
+from sampling import SEED
 
 
 def check(seconds: float, name: str, level: str | None = None) -> None:
-    seed = int(os.environ.get("PGBATON_SEED", random.randrange(10**6)))
-    done = free_run(seconds, seed, level=level)
+    done = free_run(seconds, SEED, level=level)
     said = report(done.history)
-    assert not said, f"PGBATON_SEED={seed}\n{said}\n{done.deadlocks}"
+    assert not said, f"PGBATON_SEED={SEED}\n{said}\n{done.deadlocks}"
     assert done.history.claims
     assert done.crashes
     record(name, **done.figures())

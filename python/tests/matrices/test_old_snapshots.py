@@ -17,6 +17,7 @@ import psycopg
 import pytest
 from invariants import assert_sound
 from proof import record
+from sampling import sampled, seeded
 from sessions import Session
 from writing_calls import DRAIN, LEFT_OUT, RECIPES, SCENE, calls, writing_functions
 
@@ -226,8 +227,8 @@ def with_a_second_call(cells: list[Cell], seed: str) -> list[Cell]:
 
 
 def test_a_sample_of_all_pairs(matrix: Matrix) -> None:
-    chosen = random.Random(15).sample(cells(MODES, POLICIES), 60)
-    older = random.Random(16).sample(cells(MODES[:2], POLICIES), 30)
+    chosen = seeded("pairs").sample(cells(MODES, POLICIES), 60)
+    older = seeded("triples").sample(cells(MODES[:2], POLICIES), 30)
     run_cells(matrix, chosen + with_a_second_call(older, "a sample"), "a sample of old snapshots")
 
 
@@ -243,7 +244,7 @@ def test_all_pairs_of_calls_that_change_a_queue(matrix: Matrix, policy: str) -> 
         for f, g, m, p in cells(["waits"], [policy])
         if CHANGES.match(f[0]) and CHANGES.match(g[0])
     ]
-    run_cells(matrix, chosen, f"calls that change a queue, {policy}")
+    run_cells(matrix, sampled(chosen, 30, policy), f"calls that change a queue, {policy}")
 
 
 # Each was wrong once; the matrix found them and must go on to do so.

@@ -112,9 +112,26 @@ MANY = 100_000
 
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("policy", ["standard", pytest.param("fifo", marks=pytest.mark.proof)])
-def test_100_000_rows_in_one_call(db: Session, policy: str) -> None:
-    """Each within the time that a session gives a statement: whatever compares each row with each
-    other one takes minutes."""
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_100_000_rows_in_one_call(
+    db: Session, policy: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Each within 30 seconds of the backend's CPU time: a quadratic statement takes minutes."""
+    run = db.rows
+    run("set statement_timeout = 0")
+
+    def cpu_seconds() -> float:
+        [(stat,)] = run("select pg_read_file('/proc/self/stat')")
+        return sum(map(int, stat.split()[13:15])) / 100
+
+    def bounded(query: str, *arguments: object) -> list:
+        before = cpu_seconds()
+        rows = run(query, *arguments)
+        assert cpu_seconds() - before < 30, query
+        return rows
+
+    monkeypatch.setattr(db, "rows", bounded)
     db.rows(
         "select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy, max_attempts => null,"
         " retry_delay => '0', retry_backoff => false)",

@@ -626,6 +626,7 @@ def test_d01_a_hundred_thousand_parents_and_no_more(flow: Session) -> None:
     assert flow.refusal(too_many) == "22023"
 
 
+@pytest.mark.slow
 def test_d01_the_last_of_many_parents_costs_what_the_first_does(
     flow: Session, open_session: Open
 ) -> None:

@@ -578,6 +578,7 @@ def test_p14_sequences_are_wide_and_drawn_once_a_job(db: Session, sound: Sound) 
 
 
 @pytest.mark.parametrize("policy", ["standard", "fifo", "short", "exclusive"])
+@pytest.mark.sample(1)
 def test_p15_fifty_sessions_and_one_key(
     db: Session, open_session: Open, sound: Sound, policy: str
 ) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from typing import Any
 
 import psycopg
@@ -10,11 +9,10 @@ import pytest
 from hypothesis import settings
 from machine import run_machine
 from proof import record
-
-IS_PROOF = bool(os.environ.get("PGBATON_PROOF"))
+from sampling import IS_PROOF
 
 
 @pytest.mark.timeout(1200)  # a failure is made as short as possible first, for five minutes at most
 def test_any_sequence_of_calls(shared: psycopg.Connection[Any]) -> None:
-    how = settings(max_examples=400 if IS_PROOF else 90, stateful_step_count=50)
+    how = settings(max_examples=400 if IS_PROOF else 20, stateful_step_count=50)
     record("machine", calls_checked=run_machine(shared, how))

@@ -422,6 +422,7 @@ def test_one_bad_row_costs_that_row_alone(
     assert db.rows(STATUS)[0][0] == "ok"
 
 
+@pytest.mark.slow
 def test_ten_thousand_blocked_keys_go_on(
     db: Session, open_session: Open, sound: Callable[[], None]
 ) -> None:

@@ -415,15 +415,17 @@ def test_a_job_of_an_unknown_type_goes_back(
 
 # Processes
 
-# The job after the one that is killed has this time too, in a new process, on a busy machine.
+# The timeout includes the start of the process.
 ENOUGH_FOR_A_PROCESS = timedelta(seconds=5)
 
 
 def in_process(dsn: str, client: Client, what: str, **options: Any) -> JobInfo:
     worker = Worker(dsn, capacity=1)
     worker.handler("mail", process=True, **options)(process_handlers.work)
+    untimed = options | {"timeout": None}
+    worker.handler("mail", "after", process=True, **untimed)(process_handlers.work)
     job_id = client.enqueue_job("mail", what, max_attempts=1)
-    after = client.enqueue_job("mail", "fine", max_attempts=1)
+    after = client.enqueue_job("mail", "fine", job_type="after", max_attempts=1)
     with running(worker):
         wait_for_state(client, job_id, "completed", "failed")
         wait_for_state(client, after, "completed")

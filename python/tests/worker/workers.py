@@ -6,12 +6,12 @@ import asyncio
 import contextlib
 import socket
 import threading
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
 import psycopg
+from polling import poll
 
 from pgbaton import Client, Worker
 
@@ -20,11 +20,7 @@ PATIENCE = 60
 
 def wait_until(condition: Callable[[], Any], what: str = "") -> Any:
     """Returns what the condition returns as soon as it is true."""
-    deadline = time.monotonic() + PATIENCE
-    while not (seen := condition()):
-        assert time.monotonic() < deadline, f"waited in vain {what}"
-        time.sleep(0.005)
-    return seen
+    return poll(condition, PATIENCE, what)
 
 
 class Running:
