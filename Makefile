@@ -5,8 +5,15 @@ PG_CONFIG ?= pg_config
 VENV := .venv
 PY := $(VENV)/bin/python
 SPARK_TESTS ?= spark
-# So many processes of tests work beside each other, each with a server of its own; yours has one.
-TEST_PROCESSES ?= $(if $(PGBATON_DSN),0,2)
+# Each process has its own server. Many tests mostly wait, so there are two per core, up to eight.
+TEST_PROCESSES ?= $(if $(PGBATON_DSN),0,$(shell n=$$(nproc); echo $$((n < 4 ? 2 * n : 8))))
+SPARK_PROCESSES ?= $(if $(filter 0,$(TEST_PROCESSES)),0,2)
+# `make test SAMPLE=` runs every case of the parameter matrices, and every pgTAP file on every server.
+SAMPLE ?= --sample
+# --no-skips turns a test that cannot run on this machine into a failure.
+TEST_FLAGS ?=
+PYTEST = $(PY) -m pytest -p no:schemathesis --dist loadfile --no-loadscope-reorder $(TEST_FLAGS)
+LINTED_SQL := sql functions migrations pgtap python/tests
 EXTVERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" sql/pgbaton.control)
 
 # One line for each step and at the end of the long targets: how long they took.
@@ -15,10 +22,14 @@ timed = start=$$(date +%s); $(2); status=$$?; \
 
 comma := ,
 
+# Tests start hundreds of Python processes; without cached bytecode each compiles the package again.
+unexport PYTHONDONTWRITEBYTECODE
+
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 .NOTPARALLEL:
-.PHONY: help build install lint fmt sync test test-sql test-majors test-python test-spark proof prove coverage check \
+.PHONY: help build install lint fmt sync test test-sql test-majors test-python test-slow test-spark \
+	proof prove coverage check check-rest \
 	demo demo-smoke example-webhooks db bench bench-peers bench-spark dist dist-release docs freeze tools profiler clean
 
 help: ## list the targets
@@ -36,7 +47,7 @@ install: build ## install the extension files into the server of PG_CONFIG (PGXS
 lint: $(VENV)/.dev ## check style and types; changes nothing
 	@! grep -rniE 'create( or replace)? (function|procedure)' migrations --include='*.sql' \
 		|| { echo "a migration must not create a function" >&2; exit 1; }
-	$(VENV)/bin/sqlfluff lint --processes 0 sql functions migrations
+	$(VENV)/bin/sqlfluff lint --processes 0 $(LINTED_SQL)
 	$(PY) .ci/spot.py
 	$(PY) .ci/sql_text.py
 	$(VENV)/bin/ruff check .
@@ -48,46 +59,51 @@ lint: $(VENV)/.dev ## check style and types; changes nothing
 fmt: $(VENV)/.dev ## format Python and the SQL outside function bodies
 	$(VENV)/bin/ruff check --fix .
 	$(VENV)/bin/ruff format .
-	$(VENV)/bin/sqlfluff fix --processes 0 sql functions migrations
+	$(VENV)/bin/sqlfluff fix --processes 0 $(LINTED_SQL)
 
 sync: $(VENV)/.dev ## write the client without async from the one with it
 	$(PY) python/make_sync.py
 
-# Programs first: who lacks one hears it at once.
 test: tools ## run test-sql and test-python
 	@$(call timed,test,$(MAKE) --no-print-directory test-sql test-python)
 
-test-sql: $(VENV)/.dev build ## run the pgTAP files on every PostgreSQL found here
-	@$(call timed,test-sql,$(PY) pgtap/run.py)
+test-sql: $(VENV)/.dev build ## run the pgTAP files on the newest PostgreSQL here, and a sample on the others
+	@$(call timed,test-sql,$(PY) pgtap/run.py $(SAMPLE) $(TEST_FLAGS))
 
-# Debian and the wheel of a server have the oldest and the newest that pgbaton supports.
+# test-sql covers the oldest and the newest supported major.
 test-majors: $(VENV)/.dev build build/postgresql-16 build/postgresql-17 ## the pgTAP files on those in between
 	@$(call timed,test-majors,$(PY) pgtap/run.py $(addprefix --bindir $(CURDIR)/build/postgresql-,16/bin 17/bin))
 
 coverage: $(VENV)/.dev build profiler ## statement coverage of the PL/pgSQL functions
 	@$(call timed,coverage,$(PY) pgtap/coverage.py)
 
-test-python: tools $(VENV)/.dev build/node build/axe ## run pytest without the Spark tests
-	@$(call timed,test-python,$(PY) -m pytest -m "not spark and not proof" --ignore=python/tests/spark \
-		-n $(TEST_PROCESSES) --dist loadfile --junitxml=build/junit-python.xml)
+test-python: tools $(VENV)/.dev build/node ## run pytest without the slow and Spark tests
+	@$(call timed,test-python,$(PYTEST) -m "not (slow or spark or proof)" --ignore=python/tests/spark \
+		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-python.xml)
+
+test-slow: tools $(VENV)/.dev build/node build/axe ## run the browser, packaging and high-volume tests
+	@$(call timed,test-slow,$(PYTEST) -m "slow and not proof" --ignore=python/tests/spark \
+		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-slow.xml)
 
 test-spark: $(VENV)/.dev $(VENV)/.demo $(if $(findstring not proof,$(SPARK_TESTS)),,$(VENV)/spark.jsa) ## run the Spark tests
-	@$(call timed,test-spark,$(PY) -m pytest python/tests/spark -m "$(SPARK_TESTS)" \
-		-n $(TEST_PROCESSES) --dist loadfile --no-loadscope-reorder --junitxml=build/junit-spark.xml)
+	@$(call timed,test-spark,$(PYTEST) python/tests/spark -m "$(SPARK_TESTS)" \
+		-n $(SPARK_PROCESSES) $(if $(findstring not proof,$(SPARK_TESTS)),$(SAMPLE)) --junitxml=build/junit-spark.xml)
 
 proof: ## run every test but Spark's, and coverage, and sum it up (about two hours)
-	@$(call timed,proof,$(MAKE) --no-print-directory prove coverage test-majors && $(PY) python/tests/proof.py)
+	@$(call timed,proof,$(MAKE) --no-print-directory profiler test-sql prove coverage test-majors \
+		SAMPLE= && $(PY) python/tests/proof.py)
 
 prove: $(VENV)/.dev build tools build/node build/axe
 	rm -rf build/proof
-	PGBATON_PROOF=1 $(PY) -m pytest -m "not spark" --ignore=python/tests/spark \
-		-n $(TEST_PROCESSES) --dist loadfile --no-loadscope-reorder --junitxml=build/junit-proof.xml
+	PGBATON_PROOF=1 $(PYTEST) -m "not spark" --ignore=python/tests/spark \
+		-n $(TEST_PROCESSES) --junitxml=build/junit-proof.xml
 
-# The long ones of Spark are left out, as the marker proof says.
-check: SPARK_TESTS := spark and not proof
-check: ## everything CI runs: lint build test test-spark demo-smoke
-	@$(call timed,check,$(MAKE) --no-print-directory lint build test test-spark demo-smoke \
-		SPARK_TESTS="$(SPARK_TESTS)")
+check: ## everything CI runs; a test that cannot run here fails
+	@$(call timed,check,$(MAKE) --no-print-directory profiler test check-rest TEST_FLAGS=--no-skips)
+
+check-rest: ## what CI runs after `make test`: lint test-slow test-spark (sampled) demo-smoke
+	@$(MAKE) --no-print-directory --keep-going lint test-slow test-spark demo-smoke \
+		SPARK_TESTS="spark and not proof" TEST_FLAGS=--no-skips
 
 demo: $(VENV)/.demo ## push 336,776 flights through Spark and the queue, in order per aircraft
 	@$(call timed,demo,$(VENV)/bin/pgbaton demo --out build/demo)
@@ -116,7 +132,7 @@ docs: $(VENV)/.docs ## write docs/reference.md and docs/cli.md anew, build the s
 	$(PY) python/docs/states.py
 	$(PY) python/docs/tables_picture.py
 	$(PY) python/docs/idea_picture.py
-	NO_MKDOCS_2_WARNING=1 $(PY) -m mkdocs build --quiet --strict
+	NO_MKDOCS_2_WARNING=1 $(PY) -m mkdocs build --strict
 
 dist: $(VENV)/.dev ## make wheel, sdist and the archive for PGXN in dist/, and look at them
 	$(PY) python/dist.py
