@@ -91,7 +91,8 @@ LOWEST_TESTS ?= test_client.py test_async_client.py cli/test_commands.py cli/tes
 	gateway/test_events.py gateway/test_streams.py gateway/test_bad_requests.py gateway/test_arrival.py \
 	gateway/test_access.py worker/test_codecs.py worker/test_listener.py worker/test_tasks_docs.py \
 	worker/test_tracing.py apps/test_django_tasks.py spark/test_demo.py
-LOWEST_TOOLS := attrs httpx hypothesis promql-parser psutil pydantic pytest pytest-timeout pytest-xdist pyyaml structlog
+LOWEST_TOOLS := attrs httpx hypothesis playwright promql-parser psutil pydantic pytest \
+	pytest-timeout pytest-xdist pyyaml structlog
 
 test-lowest: tools $(VENV)/.dev ## run a focused set of tests with the lowest versions that pgbaton allows
 	@$(pip) uv

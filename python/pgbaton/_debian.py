@@ -35,17 +35,20 @@ def unpack(package: str, target: Path, *, dependencies: bool = False) -> None:
             "#clear APT::Update::Post-Invoke-Success;\n"
         )
         apt = ["apt-get", "-qq", "-c", f"{folder}/apt.conf", "-o", f"Dir::Cache={folder}"]
-        fetch = ["download", package]
-        if dependencies:
-            fetch = ["install", "--download-only", "--reinstall", "--no-install-recommends"]
-            fetch += ["-o", "Debug::NoLocking=true", package]
+
+        def fetch() -> None:
+            _run([*apt, "download", package], folder)
+            if dependencies:
+                only = ["--download-only", "--no-install-recommends", "-o", "Debug::NoLocking=true"]
+                _run([*apt, "install", *only, package], folder)
+
         try:
-            _run([*apt, *fetch], folder)
+            fetch()
         except DownloadError:  # the machine's package lists may be missing or stale
             apt += ["-o", f"Dir::State::Lists={folder}/lists"]
             # One broken source fails the update, although the others were read.
             _run([*apt, "update"], folder, check=False)
-            _run([*apt, *fetch], folder)
+            fetch()
         for archive in folder.rglob("*.deb"):
             _run(["dpkg-deb", "-x", str(archive), str(target.absolute())], folder)
 

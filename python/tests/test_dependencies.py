@@ -131,7 +131,7 @@ def test_an_installed_java_is_found_outside_path(install, tmp_path):
 
 def test_the_setup_names_the_tools_that_it_cannot_get(install, capsys):
     runpy.run_path(str(ROOT / ".ci/programs.py"))["tools"]()
-    assert "run apt-get install chromium curl" in capsys.readouterr().err
+    assert "run apt-get install curl default-jdk-headless" in capsys.readouterr().err
 
 
 @pytest.mark.skipif(not shutil.which("apt-get"), reason="only for systems with apt")
