@@ -144,8 +144,10 @@ def test_workers_of_a_demo_that_is_killed_end(conn: psycopg.Connection[Any], dsn
         assert demo.stdout
         workers = [int(pid) for pid in demo.stdout.readline().split()]
         connected = "select count(*) from pg_stat_activity where application_name = 'crew'"
-        wait_until(lambda: conn.execute(connected).fetchone() == (4,), "the workers to connect")
-        demo.kill()
+        try:
+            wait_until(lambda: conn.execute(connected).fetchone() == (4,), "the workers to connect")
+        finally:
+            demo.kill()
     try:
         wait_until(lambda: conn.execute(connected).fetchone() == (0,), "the workers to end")
     finally:
