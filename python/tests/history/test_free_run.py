@@ -25,6 +25,7 @@ def test_a_short_run() -> None:
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("level", ["repeatable read", "serializable"])
+@pytest.mark.sample(1)
 def test_a_short_run_at_one_level(level: str) -> None:
     """Nobody is there who sees more than a snapshot of its own."""
     check(8, f"history_{level.replace(' ', '_')}", level)

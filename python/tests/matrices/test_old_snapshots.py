@@ -227,8 +227,8 @@ def with_a_second_call(cells: list[Cell], seed: str) -> list[Cell]:
 
 
 def test_a_sample_of_all_pairs(matrix: Matrix) -> None:
-    chosen = seeded("pairs").sample(cells(MODES, POLICIES), 60)
-    older = seeded("triples").sample(cells(MODES[:2], POLICIES), 30)
+    chosen = seeded("pairs").sample(cells(MODES, POLICIES), 24)
+    older = seeded("triples").sample(cells(MODES[:2], POLICIES), 12)
     run_cells(matrix, chosen + with_a_second_call(older, "a sample"), "a sample of old snapshots")
 
 

@@ -7,6 +7,7 @@ import random
 import psycopg
 import pytest
 from proof import record
+from sampling import sampled, seeded
 from test_old_snapshots import Matrix
 from writing_calls import calls
 
@@ -54,7 +55,8 @@ def cells() -> list[tuple[Call, Call, str, str]]:
 
 def test_a_sample_and_each_call_again(matrix: Matrix) -> None:
     again = [(f, f, "read committed", "fifo") for f in calls()]
-    run(matrix, again + random.Random(15).sample(cells(), 60))
+    pairs = seeded("savepoints").sample(cells(), 60)
+    run(matrix, sampled(again + pairs, 30, "savepoints"))
 
 
 @pytest.mark.proof

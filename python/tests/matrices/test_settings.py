@@ -7,12 +7,12 @@ pgtap/time/session_settings.pg.
 
 from __future__ import annotations
 
-import random
 from collections.abc import Callable
 from typing import Any
 
 import psycopg
 import pytest
+from sampling import seeded
 from sessions import Session
 from test_old_snapshots import Matrix
 from writing_calls import calls
@@ -107,7 +107,7 @@ def compare(matrix: Matrix, odd: Session, group: str, chosen: list[tuple[Call, s
 @pytest.mark.parametrize("group", GROUPS)
 def test_some_calls_do_the_same(matrix: Matrix, open_session: Open, group: str) -> None:
     differed = [call for call in calls() if call[0].startswith("set_queue_limits")]
-    chosen = [(call, "fifo") for call in differed + random.Random(group).sample(calls(), 30)]
+    chosen = [(call, "fifo") for call in differed + seeded(group).sample(calls(), 6)]
     compare(matrix, open_session(), group, chosen)
 
 

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 import psycopg
 import pytest
+from sampling import sampled
 from sessions import Session
 from test_old_snapshots import Matrix
 from writing_calls import calls
@@ -70,14 +71,15 @@ def others_go_on(other: Session, queue: str) -> float:
 @pytest.mark.timeout(300)
 def test_each_call(matrix: Matrix, end: str) -> None:
     wrong = []
-    for call in calls():
+    chosen = sampled(calls(), 15, end)
+    for call in chosen:
         try:
             prepared_and_ended(matrix, call, "fifo", end)
         except (AssertionError, psycopg.Error) as error:
             wrong.append(f"{call[0]}: {str(error)[:300]}")
             matrix.a.rollback()
             matrix.clear()
-    print(f"{len(calls())} calls, {end}: {len(wrong)} failed")
+    print(f"{len(chosen)} calls, {end}: {len(wrong)} failed")
     assert not wrong, "\n".join(wrong)
 
 

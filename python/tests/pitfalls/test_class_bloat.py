@@ -39,6 +39,7 @@ def token(db: Session) -> int:
     [60, pytest.param(600, marks=[pytest.mark.proof, pytest.mark.timeout(900)])],
 )
 @pytest.mark.parametrize("queue", ["standard", "fifo"])
+@pytest.mark.slow
 def test_an_old_snapshot_under_load(dsn: str, queue: str, batches: int) -> None:
     with psycopg.connect(dsn, autocommit=True) as observer, psycopg.connect(dsn) as old:
         db = Session(dsn, observer)

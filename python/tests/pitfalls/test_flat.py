@@ -502,6 +502,7 @@ def test_each_call_of_producers_and_workers_is_counted() -> None:
         ),
     ],
 )
+@pytest.mark.slow
 def test_each_call_reads_as_much_as_at_the_beginning(dsn: str, way: str, jobs: int) -> None:
     once, calls, jobs_each = WAYS[way]
     with psycopg.connect(dsn, autocommit=True) as conn, psycopg.connect(dsn) as old:

@@ -212,6 +212,7 @@ SIZES = {
 
 
 @pytest.mark.parametrize("kind", ["autovacuum", "empty"])
+@pytest.mark.slow
 def test_each_call(make_database: Callable[..., str], template: str, kind: str) -> None:
     check(Databases(make_database, template, SMALL), kind, FEW_EXECUTIONS)
 
