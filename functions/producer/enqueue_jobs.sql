@@ -48,6 +48,9 @@ begin
             may_refuse => true
         ) as i (id)
     );
+    if v_queue.policy = 'standard' and array_remove(v_all.dedup_ids, null) <> '{}' then
+        perform pgbaton._separate_jobs(v_new_ids);
+    end if;
     if v_all.waits is null then
         return query select * from pgbaton._outcomes(v_queue, v_all.dedup_ids, v_is_new, v_new_ids);
         return;

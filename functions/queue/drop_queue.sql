@@ -4,7 +4,7 @@ language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-    v_queue constant pgbaton.queue := pgbaton._seize_queue(queue);
+    v_queue constant pgbaton.queue := pgbaton._quiesce_queue(queue, with_jobs => force);
     v_waits record;  -- who waits for jobs of the queue
 begin
     if force is not true then
@@ -18,13 +18,16 @@ begin
     ) as w
     where (pgbaton._live_span(w.parent_id)).queue_id = v_queue.id;
     perform pgbaton._leave_parents(v_waits.queue_ids, v_waits.parent_ids);
-    -- What of its days is left in job and job_history belongs to nobody then, and goes with its day.
-    perform pgbaton._lock_spans_of(v_queue.id);
     -- Whatever refers to it is there now: who adds a grant locks its row. After the spans, as who fails a job does.
     perform from pgbaton.queue as q where q.id = v_queue.id for update;
     perform pgbaton._require_other_grants(v_queue);
+    -- What of its days is left in job and job_history belongs to nobody then, and goes with its day.
     delete from pgbaton.span as s where s.queue_id = v_queue.id;
     delete from pgbaton.baton_release as r where r.queue_id = v_queue.id and r.parent_id is null;
+    delete from pgbaton.deferred_release as d where d.queue_id = v_queue.id;
+    perform pgbaton._delete_key_locks(array(
+        select l.ctid from pgbaton.baton_lock as l where l.queue_id = v_queue.id for update skip locked
+    ));
     delete from pgbaton.paused_key as k where k.queue_id = v_queue.id;
     delete from pgbaton.dedup as d where d.queue_id = v_queue.id;
     delete from pgbaton.subscription as s where s.queue_id = v_queue.id;

@@ -5,6 +5,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_baton(queue, singleton_key);
+    v_holder bigint;
 begin
     insert into pgbaton.paused_key (queue_id, singleton_key, paused_at)
     values (v_queue.id, singleton_key, pgbaton._now())
@@ -13,6 +14,15 @@ begin
         -- So that a claim under an older snapshot notices: see _enter_queue. Whoever gets the key from now on, or has
         -- it in an open transaction, is set aside by the claim that meets it.
         update pgbaton.queue as q set is_paused = q.is_paused where q.id = v_queue.id;
+        if pgbaton._is_read_committed() then
+            v_holder := (pgbaton._holder(v_queue.id, singleton_key)).lo;
+            update only pgbaton.span as s set ready = false, run_at = null
+            where s.lo = (
+                select h.lo from only pgbaton.span as h
+                where h.lo = v_holder and coalesce(h.ready, false)
+                for update skip locked
+            );
+        end if;
         perform pgbaton._audit('pause_key', queue, null, singleton_key, null);
     end if;
 end;

@@ -4,7 +4,9 @@ language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-    v_queue constant pgbaton.queue := pgbaton._seize_queue(queue);
+    v_queue constant pgbaton.queue := pgbaton._quiesce_queue(
+        queue, with_jobs => enabled <> ((pgbaton._begin_change(queue)).policy = 'fifo')
+    );
 begin
     if enabled is null then
         raise exception using

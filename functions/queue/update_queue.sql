@@ -22,7 +22,7 @@ declare
     v_new pgbaton.queue;
 begin
     if policy is not null then
-        perform pgbaton._seize_queue(queue);
+        perform pgbaton._quiesce_queue(queue, with_jobs => false);
     end if;
     v_old := pgbaton._lock_queue(queue);
     v_new := v_old;

@@ -50,11 +50,15 @@ begin
     end if;
     if v_queue.id is null then
         select * into v_ids, v_plain_ids, v_limited_ids, v_lease from pgbaton._claimable_queues(queues);
+        select array_agg(u.id) into v_ids from unnest(v_ids) as u (id)
+        where pgbaton._is_unlocked(pgbaton._advisory_class('queue drain'), u.id);
     else
         -- As most workers ask: it costs half as much.
         if pgbaton._has_grants() then
             perform pgbaton._require_action(v_queue, 'work');
         end if;
+        v_queue.is_paused := v_queue.is_paused
+            or not pgbaton._is_unlocked(pgbaton._advisory_class('queue drain'), v_queue.id);
         v_ids := case when not v_queue.is_paused then array[v_queue.id] end;
         v_plain_ids := case when v_queue.policy = 'standard' then v_ids end;
         v_limited_ids := case when v_queue.is_limited then v_ids end;

@@ -18,7 +18,7 @@ declare
     v_step text;
     v_one jsonb;
 begin
-    if not pg_try_advisory_xact_lock(pgbaton._lock_class(), 0) then
+    if not pg_try_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 0) then
         return jsonb_build_object('skipped', 'another session is at it');
     end if;
     if once_a_minute and pgbaton._was_maintained(date_bin('1 minute', v_now, 'epoch'), v_now) then
@@ -33,7 +33,8 @@ begin
         'starts of keys', 'sweep', 'clock',
         -- Both may wait: for jobs before keys, as retry_job does.
         'dead letters', 'schedules',
-        'note of the time',
+        -- After the steps that wait for producers, since producers may wait for this one.
+        'key locks', 'note of the time',
         -- Last, since they keep everybody out of tables until the end.
         'partitions', 'days', 'inbox'
     ] loop

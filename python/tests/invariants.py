@@ -76,7 +76,7 @@ RULES: dict[str, LiteralString] = {
         -- The next claim has those that failed let go of their keys.
         and not (s.state = 'failed' and exists (
             select from pgbaton.baton_release as r
-            where r.queue_id = s.queue_id and r.singleton_key is null
+            where r.queue_id = s.queue_id and pgbaton._release_kind(r) = 'failed holders'
         ))
     """,
     "of the policies singleton and stately whoever runs or may run holds its key": """
@@ -101,7 +101,18 @@ RULES: dict[str, LiteralString] = {
         ) and not pgbaton._is_full(w.queue_id, w.singleton_key) and not exists (
             select from pgbaton.baton_release as r
             where r.queue_id = w.queue_id and r.singleton_key = w.singleton_key
+        ) and (w.queue_id, w.singleton_key) not in (
+            select d.queue_id, d.singleton_key from pgbaton.deferred_release as d
         )
+    """,
+    "a release row stands for each deferred one": """
+        select queue_id, blockers from pgbaton.deferred_release
+        except select queue_id, blockers from pgbaton.baton_release
+    """,
+    "a key has both lock rows or neither": """
+        select queue_id, singleton_key
+        from pgbaton.key_lock as k full join pgbaton.baton_lock as b using (queue_id, singleton_key)
+        where k.queue_id is null or b.queue_id is null
     """,
     "a span takes of its key what its state says": """
         select s.lo, s.policy, s.state, s.held_key, s.slot from pgbaton.span as s

@@ -23,6 +23,7 @@ NEVER = {
     | {"run_at", "singleton_key"},
     "_line_up_keyed": LEASE | RAN,
     "_line_up_plain": LEASE | RAN | KEY,
+    "_separate_jobs": LEASE | RAN | KEY,
     "_make_due": KEY | {"lease_until"},
     "_promote": LEASE | RAN | {"held_key", "slot"},
     "claim_job_batch": KEY | {"changed_at"},

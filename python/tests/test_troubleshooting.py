@@ -43,7 +43,7 @@ def troubled_dsn(dsn: str) -> Iterator[str]:
             checkout.execute("begin")
             checkout.execute(ENQUEUE)
             shop.pgconn.send_query(ENQUEUE.encode())
-            waits = "select true from pg_stat_activity where pid = %s and wait_event = 'advisory'"
+            waits = "select true from pg_stat_activity where pid = %s and wait_event_type = 'Lock'"
             deadline = time.monotonic() + 60
             while not observer.execute(waits, [shop.info.backend_pid]).fetchone():
                 assert time.monotonic() < deadline

@@ -39,7 +39,7 @@ create table pgbaton.queue (
 );
 comment on table pgbaton.queue is 'Queues and their defaults. Small and read by every call.';
 comment on column pgbaton.queue.id is
-'Number of the queue; below 2^23 so that id * 256 + stripe is an advisory lock key.';
+'Number of the queue; below 2^23 so that id * 256 + part is an advisory lock key.';
 comment on column pgbaton.queue.name is 'Name, 1 to 63 bytes.';
 comment on column pgbaton.queue.policy is 'What jobs of one singleton_key may do at the same time.';
 comment on column pgbaton.queue.on_exhausted is 'FIFO queues: what a failed job does to its key.';

@@ -3,7 +3,8 @@ create table pgbaton.baton_release (
     id bigint not null constraint baton_release_pkey primary key,
     queue_id integer not null,
     singleton_key text,
-    parent_id bigint
+    parent_id bigint,
+    blockers xid8[]
 );
 create sequence pgbaton.baton_release_id_seq as bigint owned by pgbaton.baton_release.id;
 comment on sequence pgbaton.baton_release_id_seq is 'Numbers of baton_release and rewind.';
@@ -20,8 +21,9 @@ may have ended, for which others wait. The next claim passes the baton on, and l
 comment on column pgbaton.baton_release.id is 'Number.';
 comment on column pgbaton.baton_release.queue_id is 'Queue of the key.';
 comment on column pgbaton.baton_release.singleton_key is
-'The key; empty with a parent_id; null: all keys of the queue that failed jobs hold.';
+'The key; empty with a parent_id; null for several keys of the queue. _release_kind names the cases.';
 comment on column pgbaton.baton_release.parent_id is 'The job that others wait for; null: none.';
+comment on column pgbaton.baton_release.blockers is 'Identifies the rows of deferred_release that this row stands for.';
 
 create table pgbaton.paused_key (
     queue_id integer not null references pgbaton.queue (id),

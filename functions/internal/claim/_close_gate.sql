@@ -6,15 +6,14 @@ declare
     v_id constant integer := (pgbaton._begin_change(queue)).id;
 begin
     -- Waits for claims that start jobs under limits; those that come meanwhile pass the queue by.
-    perform pg_advisory_xact_lock(pgbaton._lock_class() + 5, v_id);
+    perform pg_advisory_xact_lock(pgbaton._advisory_class('queue limits'), v_id);
     if (max_running is not null and not exists (
         select from pgbaton.queue_limit as l where l.queue_id = v_id and l.kind = 'running'
     )) or coalesce(key_limit, 1) <> coalesce((
         select l.size from pgbaton.queue_limit as l where l.queue_id = v_id and l.kind = 'key'
     ), 1) then
         -- And for claims that know of none: all that run are counted, and a claim that picks a job from now on notices.
-        perform pgbaton._seize_queue(queue);
-        perform pgbaton._lock_spans_of(v_id);
+        perform pgbaton._quiesce_queue(queue, with_jobs => true);
     elsif not pgbaton._sees_all() then  -- as _seize_queue looks, before this transaction writes
         raise exception using
             errcode = 'serialization_failure',

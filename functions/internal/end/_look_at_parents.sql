@@ -46,7 +46,7 @@ begin
             v_again := v_again or v_left <= 0;
         end if;
         if v_again then
-            return query select 0::bigint, v_parent.queue_id, ''::text, v_parent.parent_id;
+            return query select 0::bigint, v_parent.queue_id, ''::text, v_parent.parent_id, null::xid8[];
         end if;
     end loop;
     if v_free <> '{}' then

@@ -19,11 +19,12 @@ declare
         when v_is_plain then singleton_keys
         else coalesce(singleton_keys, array_fill(null::text, array[cardinality(payloads)]))
     end;
+    v_has_baton_locks boolean;
     v_ids bigint[];
     v_spans record;  -- as parallel arrays
 begin
     if not v_is_plain then
-        perform pgbaton._lock_stripes(queue.id, v_keys);
+        v_has_baton_locks := pgbaton._lock_keys(queue.id, v_keys);
     end if;
     v_ids := array(select nextval('pgbaton.job_id_seq') from (select generate_series(1, cardinality(payloads))) as n);
     if num_nonnulls(v_keys, lane_ids, options) = 0 then
@@ -52,7 +53,7 @@ begin
     else
         perform pgbaton._line_up_keyed(
             queue, lane_id, run_at, v_spans.los, v_spans.his, v_day, v_spans.span_keys, v_spans.span_lane_ids,
-            v_spans.span_run_ats
+            v_spans.span_run_ats, v_has_baton_locks
         );
     end if;
     return v_ids;

@@ -22,6 +22,8 @@ begin
     values (job_id, v_now, pgbaton._day(v_now), lane_id, singleton_key, options, payload);
     if v_is_in_line then
         v_is_head := pgbaton._lock_key(queue.id, v_key);
+    elsif not v_is_plain then
+        perform pgbaton._lock_keys(queue.id, array[v_key]);  -- its baton lock is needed when it becomes due
     end if;
     v_position := nextval('pgbaton.position_seq');
     v_span := row(
@@ -33,8 +35,10 @@ begin
         case when queue.policy not in ('standard', 'fifo') then queue.policy end
     );
     v_span.slot := pgbaton._slot(v_span.policy, v_span.state, null, 0, v_span.held_key, job_id);
+    if queue.policy = 'fifo' then
+        insert into pgbaton.span select (v_span).*;
     -- _queued_job found the key free; only an older snapshot can have missed a job of it.
-    if cardinality(pgbaton._put(array[v_span], queue.policy in ('short', 'stately', 'exclusive'))) > 0 then
+    elsif cardinality(pgbaton._put(array[v_span], queue.policy in ('short', 'stately', 'exclusive'))) > 0 then
         raise exception using
             errcode = 'serialization_failure',
             message = format('key "%s" of queue "%s" was taken meanwhile', v_key, queue.name),

@@ -44,6 +44,9 @@ begin
             queue, v_new.payloads, v_new.singleton_keys, v_new.lane_ids, v_new.run_ats, null, lane_id
         ) as i (id)
     );
+    if queue.policy = 'standard' then
+        perform pgbaton._separate_jobs(v_job_ids);
+    end if;
     perform pgbaton._note_job_ids(queue.id, v_new.dedup_ids, v_job_ids);
     return v_job_ids;
 end;

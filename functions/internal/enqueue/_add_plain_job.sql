@@ -12,7 +12,7 @@ declare
     v_job_id bigint;
 begin
     -- The lock as in _enter_queue, here since a statement of its own costs more than all of this.
-    if pg_advisory_xact_lock_shared(pgbaton._lock_class() + 1, hashtext(queue) & 255) is null
+    if pg_advisory_xact_lock_shared(pgbaton._advisory_class('queue policy'), hashtext(queue) & 255) is null
         or not pgbaton._is_read_committed() or pgbaton._has_grants()
     then
         return null;

@@ -6,8 +6,9 @@ create or replace function pgbaton._line_up_keyed(
     his bigint[],
     day date,
     singleton_keys text[],
-    lane_ids integer[] default null,
-    run_ats timestamptz[] default null
+    lane_ids integer[],
+    run_ats timestamptz[],
+    has_baton_locks boolean
 )
 returns void
 language plpgsql volatile
@@ -52,7 +53,7 @@ begin
         ) as u
         group by 1
     ) as k;
-    v_free := pgbaton._free_keys(queue.id, v_line_keys);
+    v_free := pgbaton._free_keys(queue.id, v_line_keys, has_baton_locks);
     v_is_head := array_fill(false, array[cardinality(los)]);
     for v_first in
         select k.first from unnest(v_line_keys, v_firsts) as k (line_key, first)
@@ -107,7 +108,7 @@ begin
 end;
 $$;
 comment on function pgbaton._line_up_keyed(
-    pgbaton.queue, integer, timestamptz, bigint[], bigint[], date, text[], integer[], timestamptz[]
+    pgbaton.queue, integer, timestamptz, bigint[], bigint[], date, text[], integer[], timestamptz[], boolean
 ) is
 'Gives stored jobs of one day, of a queue whose keys have a baton (fifo, singleton), their places in line, and wakes who
 waits for them. Their spans, as of _cut_into_spans, come in the order of their ids, under the producers'' locks of the

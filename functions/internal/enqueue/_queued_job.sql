@@ -9,7 +9,7 @@ begin
         return null;
     end if;
     -- Producers of one key one after the other; a new statement sees what the last one committed.
-    perform pg_advisory_xact_lock(pgbaton._lock_class(), pgbaton._stripe(queue.id, v_key));
+    perform pgbaton._lock_keys(queue.id, array[v_key]);
     return (
         select s.lo from only pgbaton.span as s
         where s.queue_id = queue.id and s.singleton_key = v_key

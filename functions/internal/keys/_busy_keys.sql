@@ -5,7 +5,7 @@ as $$
 begin
     return array(
         select k.singleton_key
-        from (select distinct u.singleton_key from unnest(singleton_keys) as u (singleton_key)) as k
+        from (select unnest(singleton_keys) as singleton_key) as k
         -- Backwards: under an old snapshot the dead entries of finished jobs stand in front.
         where exists (
             select from only pgbaton.span as s

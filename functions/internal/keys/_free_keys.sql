@@ -1,4 +1,4 @@
-create or replace function pgbaton._free_keys(queue_id integer, singleton_keys text[])
+create or replace function pgbaton._free_keys(queue_id integer, singleton_keys text[], has_baton_locks boolean)
 returns text[]
 language plpgsql volatile
 as $$
@@ -6,12 +6,16 @@ declare
     v_sure text[] := '{}';
 begin
     -- As in _lock_key: whether the others are busy cannot be told, so their jobs wait for the next claim.
-    if pgbaton._is_read_committed() then
+    if has_baton_locks then
+        v_sure := singleton_keys;
+    elsif pgbaton._is_read_committed() then
         v_sure := array(
             select k.singleton_key from unnest(singleton_keys) as k (singleton_key)
-            where pg_try_advisory_xact_lock(
-                pgbaton._lock_class() + 2, pgbaton._stripe(queue_id, k.singleton_key)
-            )
+            cross join lateral (
+                select from pgbaton.baton_lock as l
+                where l.queue_id = _free_keys.queue_id and l.singleton_key = k.singleton_key
+                for update skip locked
+            ) as locked
         );
     end if;
     if cardinality(v_sure) < cardinality(singleton_keys) then
@@ -27,6 +31,6 @@ begin
     );
 end;
 $$;
-comment on function pgbaton._free_keys(integer, text[]) is
+comment on function pgbaton._free_keys(integer, text[], boolean) is
 'Which of these distinct keys have no live job, so that their next one gets the baton. Those of which that cannot
-be told get a release row instead. Right only under the producers'' lock.';
+be told get a release row instead. Right only under the producers'' lock. has_baton_locks: what _lock_keys returned.';

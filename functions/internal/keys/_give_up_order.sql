@@ -18,6 +18,7 @@ begin
     end if;
     delete from pgbaton.paused_key as k where k.queue_id = queue.id;
     delete from pgbaton.baton_release as r where r.queue_id = queue.id and r.parent_id is null;
+    delete from pgbaton.deferred_release as d where d.queue_id = queue.id;
     -- Without order a job with a key has a span of its own.
     with removed as (
         delete from only pgbaton.span as s

@@ -28,11 +28,11 @@ begin
         offset 0
     );
     return query
-    select 0::bigint, f.queue_id, f.singleton_key, null::bigint
+    select 0::bigint, f.queue_id, f.singleton_key, null::bigint, null::xid8[]
     from unnest(v_left.queue_ids, v_left.singleton_keys) as f (queue_id, singleton_key)
     where not pgbaton._stays_full(f.queue_id, f.singleton_key);
 end;
 $$;
 comment on function pgbaton._hand_on(integer[], text[]) is
 'Gives keys that nobody holds to their first waiting job, and returns those whose first job was locked. The
-caller holds the lock on the baton of each (see _lock_class).';
+caller holds the baton lock of each.';

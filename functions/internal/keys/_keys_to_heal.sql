@@ -40,7 +40,7 @@ begin
             select from pgbaton.baton_release as r
             where r.queue_id = w.queue_id and r.singleton_key = w.singleton_key
             offset 0
-        )
+        ) and not exists (select from pgbaton.deferred_release as d where d.queue_id = w.queue_id offset 0)
     )
     select l.queue_id, l.singleton_key, l.step, r.queue_ids, r.keys
     into v_place.queue_id, v_place.singleton_key, v_seen, v_queue_ids, v_keys

@@ -11,13 +11,14 @@ begin
         order by s.lo
         for update
     );
-    perform pg_advisory_xact_lock(pgbaton._lock_class(), k.stripe)
+    perform pgbaton._lock_keys(k.queue_id, k.keys)
     from (
-        select distinct pgbaton._stripe(s.queue_id, s.singleton_key) as stripe
+        select s.queue_id, array_agg(s.singleton_key) as keys
         from only pgbaton.span as s
         where s.lo = any (v_los) and s.state = 'failed' and (
             s.policy in ('stately', 'exclusive') or (s.key_position is not null and (s.held_key is null or to_enqueue))
         )
+        group by 1
         order by 1
         offset 0
     ) as k;

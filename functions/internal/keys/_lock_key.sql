@@ -2,15 +2,14 @@ create or replace function pgbaton._lock_key(queue_id integer, singleton_key tex
 returns boolean
 language plpgsql volatile
 as $$
+declare
+    v_is_new constant boolean := pgbaton._lock_keys(queue_id, array[singleton_key]);
 begin
-    perform pg_advisory_xact_lock(pgbaton._lock_class(), pgbaton._stripe(queue_id, singleton_key));
-    if pgbaton._is_read_committed()
-        and pg_try_advisory_xact_lock(pgbaton._lock_class() + 2, pgbaton._stripe(queue_id, singleton_key))
-    then
+    if v_is_new or (pgbaton._is_read_committed() and pgbaton._try_baton_lock(queue_id, singleton_key)) then
         -- A new statement: it sees what was committed while we waited for the lock.
         return cardinality(pgbaton._busy_keys(queue_id, array[singleton_key])) = 0;
     end if;
-    -- Somebody who finds a key of the stripe idle has not committed, or our snapshot is older: whether the key is busy
+    -- A call that found the key idle has not committed, or our snapshot is older: whether the key is busy
     -- cannot be told. The job waits, and the next claim passes the baton.
     perform pgbaton._release_keys(array[queue_id], array[singleton_key]);
     return false;

@@ -45,6 +45,11 @@ begin
         select k.*, case when k.place = 1 and not k.is_passed_over then k.singleton_key end as held_key from ranked as k
     ) as r
     where s.lo = r.lo;
+    perform pgbaton._restore_key_locks(array_agg(k.queue_id), array_agg(k.singleton_key))
+    from (
+        select distinct s.queue_id, s.singleton_key from only pgbaton.span as s
+        where s.queue_id = queue.id and s.singleton_key is not null
+    ) as k;
 end;
 $$;
 comment on function pgbaton._put_in_order(pgbaton.queue) is

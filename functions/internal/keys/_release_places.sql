@@ -12,7 +12,7 @@ begin
         array_agg(k.queue_id), array_agg(k.singleton_key),
         -- Shared and without waiting: got means that nobody has found a key of the stripe full and left it so.
         array_agg(v_is_fresh and pg_try_advisory_xact_lock_shared(
-            pgbaton._lock_class() + 6, pgbaton._stripe(k.queue_id, k.singleton_key)
+            pgbaton._advisory_class('key limit'), pgbaton._key_stripe(k.singleton_key)
         ))
     into v_queue_ids, v_keys, v_are_sure
     from (select distinct s.queue_id, s.singleton_key from unnest(spans) as s where s.slot < -100) as k;

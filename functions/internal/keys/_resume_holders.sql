@@ -38,7 +38,7 @@ begin
         perform pgbaton._wake(v_lane_ids);
     end if;
     return query
-    select 0::bigint, s.queue_id, s.singleton_key, null::bigint from only pgbaton.span as s
+    select 0::bigint, s.queue_id, s.singleton_key, null::bigint, null::xid8[] from only pgbaton.span as s
     where s.lo = any (v_los) and s.lo <> all (v_locked) and s.singleton_key is not null;
 end;
 $$;

@@ -6,6 +6,13 @@ declare
     v_queue_ids integer[];
     v_keys text[];
 begin
+    -- Also those that the claim would meet next, or it would scan the lane again for each batch of them.
+    los := los || array(
+        select unnest(pgbaton._lock_paused_after(s.lane_id, max(s.position), cardinality(los)))
+        from only pgbaton.span as s
+        where s.lo = any (los) and coalesce(s.ready, false)
+        group by s.lane_id
+    );
     with paused as (
         update only pgbaton.span as s set ready = false, run_at = null
         where s.lo = any (los) and coalesce(s.ready, false) and exists (

@@ -9,15 +9,13 @@ declare
     v_kept_keys text[] := singleton_keys;
 begin
     if pgbaton._is_read_committed() then
-        -- Shared and without waiting: got means that no producer is open who may have seen the key held.
+        -- With the baton lock, no producer is open that may have seen the key held.
         select
             array_agg(t.queue_id) filter (where t.is_ours), array_agg(t.singleton_key) filter (where t.is_ours),
             array_agg(t.queue_id) filter (where not t.is_ours), array_agg(t.singleton_key) filter (where not t.is_ours)
         into v_open_queue_ids, v_open_keys, v_kept_queue_ids, v_kept_keys
         from (
-            select f.*, pg_try_advisory_xact_lock_shared(
-                pgbaton._lock_class() + 2, pgbaton._stripe(f.queue_id, f.singleton_key)
-            ) as is_ours
+            select f.*, pgbaton._try_baton_lock(f.queue_id, f.singleton_key) as is_ours
             from unnest(queue_ids, singleton_keys) as f (queue_id, singleton_key)
             offset 0
         ) as t;

@@ -7,7 +7,7 @@ begin
         return false;
     end if;
     if pgbaton._is_read_committed()
-        and pg_try_advisory_xact_lock(pgbaton._lock_class() + 6, pgbaton._stripe(queue_id, singleton_key))
+        and pg_try_advisory_xact_lock(pgbaton._advisory_class('key limit'), pgbaton._key_stripe(singleton_key))
     then
         -- A new statement: who ended a job and left no release row, see _release_places, has committed.
         return pgbaton._is_full(queue_id, singleton_key);

@@ -23,7 +23,7 @@ declare
     v_over bigint;
 begin
     admitted := wanted;
-    if not pg_try_advisory_xact_lock_shared(pgbaton._lock_class() + 5, queue_id) then
+    if not pg_try_advisory_xact_lock_shared(pgbaton._advisory_class('queue limits'), queue_id) then
         admitted := 0;  -- somebody changes the limits
         return;
     end if;

@@ -18,7 +18,7 @@ begin
         for no key update
     ) as k;
     if queue.policy <> 'standard' then
-        perform pgbaton._lock_stripes(queue.id, singleton_keys);
+        perform pgbaton._lock_keys(queue.id, singleton_keys);
     end if;
     if cardinality(on_duplicates) = 1 then
         return;  -- who replaces one job locks it when it takes it

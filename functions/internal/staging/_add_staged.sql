@@ -18,7 +18,7 @@ declare
 begin
     if dedup_ids is not null then
         -- One transaction of many statements after the other: two with the same ids would wait in a circle.
-        perform pg_advisory_xact_lock(pgbaton._lock_class() + 3, queue.id);
+        perform pg_advisory_xact_lock(pgbaton._advisory_class('inbox dedup'), queue.id);
         v_is_new := pgbaton._register_dedup_ids(queue, dedup_ids, null, row_nos);
     end if;
     perform pgbaton._check_batch(queue, payloads, singleton_keys, row_nos);

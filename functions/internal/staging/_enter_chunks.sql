@@ -6,13 +6,15 @@ declare
     v_now constant timestamptz := pgbaton._now();
     v_noted bigint := 0;
     v_rows bigint := 0;  -- with a dedup id
+    v_key text;
+    v_page text[] := '{}';
 begin
     if exists (
         select from pgbaton.spark_chunk as c
         where c.queue = queue.name and c.attempt = any (attempts) and c.dedup_ids is not null
     ) then
         -- Shared: those that register ids statement by statement keep everybody of these out.
-        perform pg_advisory_xact_lock_shared(pgbaton._lock_class() + 3, queue.id);
+        perform pg_advisory_xact_lock_shared(pgbaton._advisory_class('inbox dedup'), queue.id);
         insert into pgbaton.dedup (queue_id, dedup_id, job_id, created_at)
         select queue.id, d.dedup_id, 0, v_now
         from (
@@ -31,20 +33,24 @@ begin
     end if;
 
     if queue.policy <> 'standard' then
-        perform pg_advisory_xact_lock(pgbaton._lock_class(), s.stripe)
-        from (
-            select distinct pgbaton._stripe(queue.id, d.singleton_key) as stripe
+        -- In sorted pages: all keys of a run may not fit in one array.
+        for v_key in
+            select d.singleton_key
             from (
-                select distinct coalesce(k.singleton_key, '') as singleton_key
+                select distinct k.singleton_key
                 from pgbaton.spark_chunk as c
-                cross join lateral unnest(
-                    coalesce(c.singleton_keys, array_fill(null::text, array[1]))
-                ) as k (singleton_key)
+                cross join lateral unnest(coalesce(c.singleton_keys, array[null::text])) as k (singleton_key)
                 where c.queue = queue.name and c.attempt = any (attempts)
             ) as d
-            order by 1
-            offset 0
-        ) as s;
+            order by pgbaton._key_order(d.singleton_key)
+        loop
+            v_page := array_append(v_page, v_key);
+            if cardinality(v_page) = 1000 then
+                perform pgbaton._lock_keys(queue.id, v_page);
+                v_page := '{}';
+            end if;
+        end loop;
+        perform pgbaton._lock_keys(queue.id, v_page);
     end if;
     return v_noted = v_rows;
 end;

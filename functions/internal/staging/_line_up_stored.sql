@@ -12,7 +12,8 @@ begin
         perform pgbaton._line_up_plain(queue, v_lane_id, null, chunk.los, chunk.his, chunk.day);
     else
         perform pgbaton._line_up_keyed(
-            queue, v_lane_id, null, chunk.los, chunk.his, chunk.day, chunk.singleton_keys, null, chunk.run_ats
+            queue, v_lane_id, null, chunk.los, chunk.his, chunk.day, chunk.singleton_keys, null, chunk.run_ats,
+            has_baton_locks => false
         );
     end if;
 end;

@@ -8,7 +8,7 @@ declare
 begin
     -- One at a time; on a standby there is only what was counted before.
     if current_setting('transaction_read_only') = 'on'
-        or not pg_try_advisory_xact_lock(pgbaton._lock_class(), 1)
+        or not pg_try_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 1)
         or exists (
             select from pgbaton.counted_day as d
             where d.day = '-infinity' and (d.next_at > v_started_at or d.counted_at > v_started_at - max_age)

@@ -19,6 +19,7 @@ begin
             where w.worker_id = any (names) and w.heartbeat_at < at - interval '1 day';
         when 'lease losses' then perform pgbaton._merge_lease_losses(names::integer[]);
         when 'keys' then return jsonb_build_object('keys_healed', pgbaton._heal_keys(names));
+        when 'key locks' then perform pgbaton._expire_key_locks(at, names);
         when 'rates of keys' then perform pgbaton._mend_key_rates(at, names::integer[]);
         when 'starts of keys' then perform pgbaton._forget_key_starts(at, names);
         when 'dead letters' then

@@ -4,7 +4,7 @@ language plpgsql volatile
 as $$
 begin
     if not exists (select from pgbaton.upkeep_failure)
-        or not pg_try_advisory_xact_lock(pgbaton._lock_class(), 2)
+        or not pg_try_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 2)
     then
         return;
     end if;

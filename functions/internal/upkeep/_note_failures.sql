@@ -4,7 +4,7 @@ language plpgsql volatile
 as $$
 begin
     -- One at a time, and nobody waits: it may be a claim that met a failure. The next upkeep meets it again.
-    if failed = '{}' or not pg_try_advisory_xact_lock(pgbaton._lock_class(), 2) then
+    if failed = '{}' or not pg_try_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 2) then
         return;
     end if;
     insert into pgbaton.upkeep_failure as u (name, failed_since, failed_at, code, message)

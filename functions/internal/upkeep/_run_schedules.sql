@@ -14,11 +14,11 @@ begin
         select s.name, s.queue_id from pgbaton.schedule as s
         where not s.is_paused and s.next_run_at <= at
         -- Their keys are locked one by one until the end: in the order of all producers.
-        order by pgbaton._stripe(s.queue_id, coalesce(s.singleton_key, '')), s.name
+        order by s.queue_id, pgbaton._key_order(s.singleton_key), s.name
         for update skip locked
     loop
         -- The policy of the queue is as it is until the end. While set_fifo_mode or drop_queue is at it: another time.
-        continue when not pg_try_advisory_xact_lock_shared(pgbaton._lock_class() + 1, (
+        continue when not pg_try_advisory_xact_lock_shared(pgbaton._advisory_class('queue policy'), (
             select hashtext(q.name) & 255 from pgbaton.queue as q where q.id = v_schedule.queue_id
         ));
         -- After a few waits that came to nothing none is worth one.

@@ -7,7 +7,7 @@ declare
 begin
     -- Before it waits: who may not do it holds up nobody.
     perform pgbaton._require_action(v_queue, 'operate');
-    perform pg_advisory_xact_lock(pgbaton._lock_class() + 7, hashtext(queue));
+    perform pg_advisory_xact_lock(pgbaton._advisory_class('queue change'), hashtext(queue));
     v_queue := pgbaton._require_queue(queue);  -- it may be another one of the name now
     perform pgbaton._require_action(v_queue, 'operate');
     return v_queue;

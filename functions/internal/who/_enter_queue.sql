@@ -7,7 +7,7 @@ declare
 begin
     -- Shared by producers, exclusive for drop_queue and set_fifo_mode. 256 of them, so that publishing to
     -- thousands of queues fits in the lock table.
-    perform pg_advisory_xact_lock_shared(pgbaton._lock_class() + 1, hashtext(queue) & 255);
+    perform pg_advisory_xact_lock_shared(pgbaton._advisory_class('queue policy'), hashtext(queue) & 255);
     if pgbaton._is_read_committed() then
         v_queue := pgbaton._require_queue(queue);
     else

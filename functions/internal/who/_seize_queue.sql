@@ -4,7 +4,7 @@ language plpgsql volatile
 as $$
 begin
     perform pgbaton._begin_change(queue);
-    perform pg_advisory_xact_lock(pgbaton._lock_class() + 1, hashtext(queue) & 255);
+    perform pg_advisory_xact_lock(pgbaton._advisory_class('queue policy'), hashtext(queue) & 255);
     if not pgbaton._sees_all() then
         raise exception using
             errcode = 'serialization_failure',

@@ -31,7 +31,6 @@ KEYS_OF_JSON = (StringType, NumericType, BooleanType)
 ON_FAILED = ("wait", "cancel", "run")
 INTEGERS = range(-(2**31), 2**31)
 ROW = "__pgbaton_row"
-PLACE = "__pgbaton_place"
 KEY = "__pgbaton_key"
 JSON_OPTIONS = {
     "ignoreNullFields": "false",
@@ -143,32 +142,22 @@ def _ids(df: DataFrame, after: Sequence[int] | ColumnOrName) -> Column:
 def _in_order(df: DataFrame, order: list[Column], partitions: int) -> DataFrame:
     """The rows of a key in one partition, sorted.
 
-    The database locks a key's stripe until the transaction ends. No two partitions share one, so
-    they never wait for each other; sorted by stripe, two calls at once never wait in a circle.
+    The database locks a key until the transaction ends. Partitions share no key, so they never
+    wait for each other; sorted by key, as every producer locks, concurrent writes cannot deadlock.
     """
     # The number of the row is taken before the shuffle: where it stood in the DataFrame.
-    marked = df.withColumns({ROW: F.monotonically_increasing_id(), PLACE: key_place(F.col(KEY))})
+    marked = df.withColumn(ROW, F.monotonically_increasing_id())
     parts = min(partitions, STRIPES)
     # Of 256 stripes to a few partitions a hash would give some twice as many as others.
-    part = F.shiftright(stripe(F.col(PLACE)) * parts, 8)
-    # Key by key: a statement that has all of a few keys costs the database less than one that has
-    # a row of each of many.
-    return marked.repartitionById(parts, part).sortWithinPartitions(PLACE, *order, ROW)
+    part = F.shiftright(stripe(F.col(KEY)) * parts, 8)
+    by_bytes = F.col(KEY).cast("binary")  # whatever the collation of the column
+    return marked.repartitionById(parts, part).sortWithinPartitions(by_bytes, *order, ROW)
 
 
-def key_place(key: Column) -> Column:
-    """Sorts keys by stripe, and those of a stripe by a hash, in one number: Spark sorts by it fast.
-
-    Two keys may have the same; then their rows mix, each in the order of its key.
-    """
+def stripe(key: Column) -> Column:
+    """pgbaton._key_stripe(key): the first byte of the sha256 of the UTF-8 text."""
     first, second = (_hexadecimal_digit(_sha256(key), at) for at in (1, 2))
-    signed = (first * 16 + second - 128).cast("bigint")
-    return F.shiftleft(signed, 56).bitwiseOR(F.shiftrightunsigned(F.xxhash64(key), 8))
-
-
-def stripe(place: Column) -> Column:
-    """pgbaton._stripe(0, key) of a key_place: the first byte of the sha256 of the UTF-8 text."""
-    return (F.shiftright(place, 56) + 128).cast("int")
+    return first * 16 + second
 
 
 def _sha256(key: Column) -> Column:

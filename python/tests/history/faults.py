@@ -157,13 +157,7 @@ FAULTS = [
     Fault(
         "producers of a key do not wait for each other",
         "_lock_key",
-        (
-            (
-                "perform pg_advisory_xact_lock(pgbaton._lock_class(),"
-                " pgbaton._stripe(queue_id, singleton_key));",
-                "",
-            ),
-        ),
+        (("pgbaton._lock_keys(queue_id, array[singleton_key])", "false"),),
         "order_is_that_of_commits",
     ),
     Fault(
@@ -180,27 +174,14 @@ FAULTS = [
     ),
     Fault(
         "a release row is dropped while a producer is open",
-        "_pass_released",
-        (
-            (
-                "pg_try_advisory_xact_lock(pgbaton._lock_class() + 2,"
-                " pgbaton._stripe(b.queue_id, b.singleton_key))",
-                "true",
-            ),
-        ),
+        "_pass_keys",
+        (("pgbaton._try_baton_lock(k.queue_id, k.singleton_key)", "true"),),
         "a_job_committed_late_runs",
     ),
     Fault(
         "who completes waits for a producer",
-        "_settle_idle_keys",
-        (
-            (
-                "pg_try_advisory_xact_lock_shared( pgbaton._lock_class() + 2,"
-                " pgbaton._stripe(f.queue_id, f.singleton_key) )",
-                "(select true from (select pg_advisory_xact_lock_shared(pgbaton._lock_class() + 2,"
-                " pgbaton._stripe(f.queue_id, f.singleton_key)) offset 0) as w)",
-            ),
-        ),
+        "_try_baton_lock",
+        (("for update skip locked", "for update"),),
         "a_job_committed_late_runs",
     ),
     Fault(

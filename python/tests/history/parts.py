@@ -139,11 +139,13 @@ class Producer:
         )
 
     def transaction(self) -> None:
-        # One key: two transactions that enqueue for several, call by call, may meet in a circle.
+        # Sorted: transactions that lock shared keys in different orders may deadlock.
         queue = self.dice.choice(self.queues)
-        key = self.dice.choice(KEYS[queue])
+        keys = self.dice.choices(KEYS[queue], k=self.dice.randint(1, 4))
+        if keys[0] is not None:
+            keys.append(f"new {int(time.time())}")  # producers race to create its lock rows
         self.caller.begin(self.caller.level())
-        for _ in range(self.dice.randint(1, 3)):
+        for key in sorted(keys, key=str):
             self.dice.choice([self.one, self.batch, self.list])(queue, key)
         time.sleep(self.dice.choice([0, 0, 0.05, 0.3, 1.0]))
         self.caller.end(self.dice.choice(["commit", "commit", "rollback"]))
@@ -534,10 +536,10 @@ PROBE = """
             select from pgbaton.span as h
             where h.queue_id = l.queue_id and h.held_key = l.singleton_key
         ) and not exists (
-            select from pg_locks as k
-            where k.locktype = 'advisory' and k.granted and k.objsubid = 2
-                and k.classid::bigint in (pgbaton._lock_class(), pgbaton._lock_class() + 2)
-                and k.objid::bigint = pgbaton._stripe(l.queue_id, l.singleton_key)
+            select from pgbaton.baton_lock as b
+            inner join pgbaton.key_lock as p using (queue_id, singleton_key)
+            inner join pg_locks as k on k.transactionid in (b.xmax, p.xmax)
+            where b.queue_id = l.queue_id and b.singleton_key = l.singleton_key
         ) and not exists (
             select from pgbaton.span as w
             where w.queue_id = l.queue_id and w.singleton_key = l.singleton_key

@@ -1,4 +1,4 @@
-"""Rows D01 to D20, jobs that wait for jobs: see docs/guarantees.md."""
+"""Rows D01 to D20, jobs that wait for jobs: see python/tests/guarantees.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rows F01 to F15 of the list of pitfalls: see docs/guarantees.md."""
+"""Rows F01 to F15 of the list of pitfalls: see python/tests/guarantees.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rows F16 to F30 of the list of pitfalls: see docs/guarantees.md."""
+"""Rows F16 to F30 of the list of pitfalls: see python/tests/guarantees.md."""
 
 from __future__ import annotations
 
@@ -156,9 +156,9 @@ def test_f23_default_group(db: Session, open_session: Open) -> None:
 @contextmanager
 def stripes(db: Session, body: str) -> Iterator[None]:
     """Another way to spread keys over stripes."""
-    original = db.one("select pg_get_functiondef('pgbaton._stripe'::regproc)")
+    original = db.one("select pg_get_functiondef('pgbaton._key_stripe'::regproc)")
     db.conn.execute(
-        "create or replace function pgbaton._stripe(queue_id integer, singleton_key text)"
+        "create or replace function pgbaton._key_stripe(singleton_key text)"
         f" returns integer language sql immutable as $$ select {body} $$"
     )
     yield
@@ -166,8 +166,8 @@ def stripes(db: Session, body: str) -> Iterator[None]:
 
 
 def test_f24_hash_collision(fifo: Session, open_session: Open, sound: Sound) -> None:
-    """Two keys of one stripe: their producers may wait for each other, their jobs never do."""
-    with stripes(fifo, "$1 * 256"):
+    """Two keys of one stripe: neither delays the other."""
+    with stripes(fifo, "0"):
         jobs = [fifo.enqueue("q", key) for key in ("a", "b", "a", "b")]
         producer = open_session()
         producer.begin()
@@ -188,7 +188,7 @@ def test_f24_another_number_of_stripes(fifo: Session, sound: Sound) -> None:
     keys = ["a", "b", "c"] * 2
     jobs = fifo.enqueue_batch("q", 6, keys)
     claimed = fifo.claim("q", 2)
-    for body in ("$1 * 256 + length($2) % 2", "$1 * 256 + abs(hashtext($2)) % 7"):
+    for body in ("length($1) % 2", "abs(hashtext($1)) % 7"):
         with stripes(fifo, body):
             jobs += fifo.enqueue_batch("q", 6, keys)
             assert fifo.complete(claimed) == ["ok"] * len(claimed)

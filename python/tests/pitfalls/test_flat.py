@@ -380,7 +380,7 @@ for policy in ("short", "singleton", "stately", "exclusive"):
         1,
     )
 
-# What grows, and why. Each stands in docs/guarantees.md.
+# What grows, and why. Each stands in python/tests/guarantees.md.
 ONE_ROW = "one row that is written each time, by one job or worker: it passes its own dead versions"
 GROWS = {
     "one hot key": {"claim_job_batch": "a key passes the dead entries of its own finished jobs"},

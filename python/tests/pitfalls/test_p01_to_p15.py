@@ -1,4 +1,4 @@
-"""Rows P01 to P15, jobs that replace others or are moved: see docs/guarantees.md."""
+"""Rows P01 to P15, jobs that replace others or are moved: see python/tests/guarantees.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rows W01 to W08, waiting for outcomes, and T01 to T06, retries: see docs/guarantees.md.
+"""Rows W01 to W08, waiting for outcomes, and T01 to T06, retries: see python/tests/guarantees.md.
 
 Over HTTP: gateway/test_http_outcomes.py.
 """

@@ -170,7 +170,7 @@ class Databases:
         self.make, self.template, self.sizes = make, template, sizes
 
     def start(self) -> psycopg.Connection[Any]:
-        conn = psycopg.connect(self.make(self.template), autocommit=True)
+        conn = psycopg.connect(self.make(self.template), autocommit=True, prepare_threshold=None)
         world.start(conn)
         return conn
 

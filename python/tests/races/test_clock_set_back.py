@@ -33,6 +33,7 @@ MENDED = {
 KEPT_FOR_LONGER = {
     ("job_history", "finished_at"),
     ("dedup", "created_at"),
+    ("baton_lock", "expires_at"),
     ("enqueue_run", "begun_at"),
     ("enqueue_ledger", "noted_at"),
     ("spark_chunk", "staged_at"),

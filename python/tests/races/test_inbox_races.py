@@ -159,3 +159,31 @@ def test_a_savepoint_that_is_rolled_back_takes_its_claim_along(
     one.rows("commit")
     two.rows("commit")
     assert [len(payloads(db, key)) for key in (FIRST[0], FIRST[-1], FIRST[1])] == [1, 0, 1]
+
+
+def test_partitions_sorted_by_key_that_share_no_key_do_not_wait(db, open_session):
+    sessions = [open_session(), open_session()]
+    for session in sessions:
+        session.never_waits()
+        session.begin()
+    for n, key in enumerate(sorted(FIRST)):
+        sessions[n % 2].rows(PART, "orders", key, "x", f"run {n % 2}", 0)
+    for session in sessions:
+        session.commit()
+    assert len(db.claim("orders", 200)) == len(FIRST)
+
+
+def test_two_runs_sorted_by_stripe_do_not_deadlock(db, open_session):
+    insert = (
+        "insert into pgbaton.enqueue_inbox (queue, singleton_key, run_id, part, parts)"
+        f" select 'orders', unnest(%s::text[]), %s, 0, {PARTS}"
+    )
+    keys = [key for key in FIRST if key >= min(FIRST[-5:])]
+    assert min(keys[5:]) < min(keys[:5])
+    one, two = open_session(), open_session()
+    one.begin()
+    one.rows(insert, keys[:5], "a")
+    waiting = two.start(insert, keys, "b").until_blocked(one)
+    one.rows(insert, keys[5:], "a")
+    one.commit()
+    assert waiting.refusal() is None

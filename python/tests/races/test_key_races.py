@@ -180,7 +180,7 @@ def test_the_backlog_of_a_hot_key_flows_while_a_producer_of_it_is_open(
 
 @pytest.mark.usefixtures("fifo")
 @pytest.mark.parametrize("producer_end", ["commit", "rollback"])
-def test_a_bulk_producer_that_holds_all_stripes_stops_no_worker(
+def test_a_bulk_producer_that_holds_all_keys_stops_no_worker(
     db: Session, open_session: Open, sound: Sound, producer_end: str
 ) -> None:
     keys = [f"key {n}" for n in range(3000)]
@@ -188,12 +188,6 @@ def test_a_bulk_producer_that_holds_all_stripes_stops_no_worker(
     producer, worker = open_session(), open_session()
     producer.begin()
     new = producer.enqueue_batch("q", len(keys), keys)
-    stripes = db.one(
-        "select count(*) from pg_locks where locktype = 'advisory' and pid = %s"
-        " and classid = pgbaton._lock_class()::oid",
-        producer.pid,
-    )
-    assert stripes == 256
 
     worker.never_waits()
     ran: list[int] = []

@@ -1,6 +1,6 @@
 """Limits of queues beside each other: never one job more, and never fewer while there is work.
 
-Rows of ../shared's list of pitfalls are named in docs/guarantees.md.
+The pitfalls are named in python/tests/guarantees.md.
 """
 
 from __future__ import annotations
@@ -1131,9 +1131,9 @@ def test_a_claim_that_looks_again_gets_no_second_job_of_a_key(
 ) -> None:
     """It sets a job of a paused key aside; meanwhile somebody leaves its key to the next claim."""
     create(db, "singleton", "key_limit => 2")
+    db.rows("select pgbaton.pause_key('q', 'paused')")
     db.enqueue("q", "paused")
     mine, next_one = (db.enqueue("q", "k") for _ in range(2))
-    db.rows("select pgbaton.pause_key('q', 'paused')")
     db.rows("""
         create function public.wait_for_4711() returns trigger language plpgsql as $$
         begin

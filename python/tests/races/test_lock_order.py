@@ -1,8 +1,8 @@
 """Two calls that need the same locks: one waits for the other, never both (40P01).
 
 Each test brings both calls half-way: a third session, the gate, holds a lock in the middle of what
-they need, and lets go once both are seen to wait. The keys `low`, `mid` and `high` stand for
-stripes in that order.
+they need, and lets go once both are seen to wait. The keys `low`, `mid` and `high` are locked
+in that order.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ def second(open_session: Open) -> Session:
 def keys(db: Session) -> Keys:
     """Of the FIFO queue q."""
     db.rows("select pgbaton.create_fifo_queue('q')")
-    return Keys(*sorted("abc", key=lambda key: stripe(db, key)))
+    return Keys(*"abc")
 
 
 def without_order(db: Session) -> None:
@@ -52,9 +52,8 @@ def without_order(db: Session) -> None:
     db.rows("select pgbaton.set_fifo_mode('q', false)")
 
 
-def stripe(db: Session, key: str) -> int:
-    found: int = db.one("select pgbaton._stripe(id, %s) from pgbaton.queue where name = 'q'", key)
-    return found
+def lock_key(db: Session, key: str) -> None:
+    db.rows("select pgbaton._lock_keys(id, array[%s]) from pgbaton.queue where name = 'q'", key)
 
 
 def stage(db: Session, run_id: str, attempt: str, **columns: list[list[Any]]) -> None:
@@ -335,7 +334,7 @@ def test_schedules_wait_for_no_producer_while_tables_are_locked(
         db.rows(f"drop table pgbaton.{table}_{last}")
     db.rows("delete from pgbaton.watermark where kind = 'partitions'")
     gate.begin()
-    gate.rows("select pg_advisory_xact_lock(pgbaton._lock_class(), %s)", stripe(db, keys.mid))
+    lock_key(gate, keys.mid)
     maintaining = first.start("select pgbaton.run_maintenance()").until_blocked(gate)
     enqueuing = second.start(BATCH, [keys.high]).until_settled()
     gate.rollback()
@@ -412,7 +411,7 @@ def test_two_producers_that_replace_by_keys_in_opposite_order(
     db: Session, gate: Session, first: Session, second: Session, sound: Sound, policy: str
 ) -> None:
     db.rows("select pgbaton.create_queue('q', %s)", policy)
-    keys = sorted("abc", key=lambda key: stripe(db, key))
+    keys = list("abc")
     db.rows(JOBS, jobs(singleton_key=keys))
     gate.begin()
     gate.rows(JOBS, replacing(singleton_key=keys[1:2]))
@@ -463,14 +462,14 @@ def test_replacing_jobs_and_retrying_failed_ones_of_their_keys(
     db: Session, gate: Session, first: Session, second: Session, sound: Sound, policy: str
 ) -> None:
     db.rows("select pgbaton.create_queue('q', %s)", policy)
-    keys = sorted("abc", key=lambda key: stripe(db, key))
+    keys = list("abc")
     failed = fail(db, *keys)
     db.rows(JOBS, jobs(singleton_key=keys[:1]))
     gate.begin()
-    gate.rows("select pg_advisory_xact_lock(pgbaton._lock_class(), %s)", stripe(db, keys[1]))
+    lock_key(gate, keys[1])
     call = "select pgbaton.retry_job('q', %s)"
     retrying = first.start(call, failed[1]).until_blocked(gate)
-    putting = second.start(JOBS, replacing(singleton_key=keys[::-1])).until_blocked(gate)
+    putting = second.start(JOBS, replacing(singleton_key=keys[::-1])).until_blocked(first)
     gate.rollback()
     assert putting.refusal() is None
     assert retrying.refusal() in (None, "PB006")

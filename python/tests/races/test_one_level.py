@@ -192,8 +192,8 @@ def test_a_claim_that_saw_the_key_paused_is_open_while_it_is_resumed(
     db: Session, open_session: Open, sound: Sound, claiming: str
 ) -> None:
     db.rows("select pgbaton.create_fifo_queue('q')")
-    job = db.enqueue("q", "k")
     db.rows("select pgbaton.pause_key('q', 'k')")
+    job = db.enqueue("q", "k")
     worker, operator = open_session(), open_session()
     worker.begin(claiming)
     assert worker.claim("q") == {}

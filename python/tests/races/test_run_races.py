@@ -194,13 +194,7 @@ def test_a_commit_and_the_view_take_the_locks_of_ids_and_keys_in_one_order(
 ) -> None:
     producer, committer, writer = open_session(), open_session(), open_session()
     db.rows("select pgbaton.enqueue_batch('orders', '{}')")
-    stripes = dict(
-        db.rows(
-            "select k.key, pgbaton._stripe(q.id, k.key) from pgbaton.queue as q"
-            " cross join unnest(array['a', 'b']) as k (key) where q.name = 'orders'"
-        )
-    )
-    first, second = sorted(stripes, key=lambda key: stripes[key])
+    first, second = "a", "b"
     db.rows(
         "select pgbaton.spark_stage('r', %s, 0, 1, 'orders', '{1,2}', %s, dedup_ids => '{x,y}')",
         A,

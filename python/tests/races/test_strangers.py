@@ -33,10 +33,7 @@ POLICIES = [
 
 
 class Stranger:
-    """One of the two: what it enqueues and holds is its own, but for the labels.
-
-    Their keys are of different stripes, or producers would wait: see _stripe.
-    """
+    """One of the two: what it enqueues and holds is its own, but for the labels."""
 
     numbers = itertools.count()
 

@@ -16,7 +16,7 @@ from pyspark.sql.types import IntegerType, StringType, StructField, StructType
 
 from pgbaton.errors import IncompatibleServer, KeyRequired, UnknownQueue
 from pgbaton.spark import _jdbc, enqueue
-from pgbaton.spark._rows import Wanted, job_rows, key_place, stripe
+from pgbaton.spark._rows import Wanted, job_rows, stripe
 
 Conn = psycopg.Connection[Any]
 Drain = Callable[[str], list[tuple[Any, ...]]]
@@ -88,10 +88,10 @@ def test_without_order_by_and_among_equals_the_rows_keep_their_order(
     assert steps_by_key(drain("orders")) == {"a": list(range(2000))}
 
 
-def test_partitions_share_no_stripe_and_rows_come_stripe_by_stripe(steps: DataFrame) -> None:
+def test_partitions_share_no_key_and_rows_are_sorted_by_key(steps: DataFrame) -> None:
     rows = job_rows(steps, Wanted(key="k", order_by="step"), 4, is_repeatable=False)
     seen = (
-        rows.select(stripe(key_place(F.col("singleton_key"))).alias("s"))
+        rows.select(F.col("singleton_key").alias("s"))
         .rdd.mapPartitions(lambda part: [[row["s"] for row in part]])
         .collect()
     )
@@ -105,7 +105,7 @@ def test_stripes_spread_evenly(spark: SparkSession, partitions: int, most: int) 
     df = spark.range(5000).selectExpr("nullif(concat('k', id), 'k7') as k", "id as payload")
     rows = job_rows(df, Wanted(key="k"), partitions, is_repeatable=False)
     placed = rows.select(
-        F.spark_partition_id().alias("part"), stripe(key_place(F.col("singleton_key"))).alias("s")
+        F.spark_partition_id().alias("part"), stripe(F.col("singleton_key")).alias("s")
     ).distinct()
     stripes = [row["s"] for row in placed.collect()]
     assert sorted(stripes) == list(range(256))  # each in one partition
@@ -124,9 +124,9 @@ def test_the_rows_of_a_key_come_one_after_the_other(steps: DataFrame) -> None:
 def test_the_stripe_is_the_one_of_the_database(spark: SparkSession, conn: Conn) -> None:
     keys = ["a", "Zürich", "日本", "", " x ", "x" * 1000]
     df = spark.createDataFrame([(key,) for key in keys], "k string")
-    ours = [row[0] for row in df.select(stripe(key_place(F.col("k")))).collect()]
+    ours = [row[0] for row in df.select(stripe(F.col("k"))).collect()]
     theirs = conn.execute(
-        "select array_agg(pgbaton._stripe(0, k) order by n)"
+        "select array_agg(pgbaton._key_stripe(k) order by n)"
         " from unnest(%s::text[]) with ordinality as u (k, n)",
         [keys],
     ).fetchone()[0]

@@ -69,8 +69,8 @@ def test_a_whole_life(client: Client) -> None:
 def test_stripes_come_from_utf_8(client: Client, database: tuple[str, str], key: str) -> None:
     """A producer outside the database computes them too: first byte of sha256 of the key."""
     with psycopg.connect(database[1], client_encoding="UTF8") as conn:
-        [(stripe,)] = conn.execute("select pgbaton._stripe(3, %s)", [key]).fetchall()
-    assert stripe == 3 * 256 + hashlib.sha256(key.encode()).digest()[0]
+        [(stripe,)] = conn.execute("select pgbaton._key_stripe(%s)", [key]).fetchall()
+    assert stripe == hashlib.sha256(key.encode()).digest()[0]
 
 
 def test_what_the_database_cannot_store(client: Client, database: tuple[str, str]) -> None:
@@ -117,7 +117,7 @@ def test_a_connection_without_an_encoding_is_refused(database: tuple[str, str]) 
 
 
 def test_a_key_that_is_no_utf_8(client: Client, database: tuple[str, str]) -> None:
-    """Only SQL_ASCII takes any bytes, but not for a key: its stripe is computed from UTF-8."""
+    """Only SQL_ASCII takes any bytes, but not for a key: keys are ordered as UTF-8."""
     encoding, dsn = database
     with psycopg.connect(dsn, autocommit=True, client_encoding=encoding) as conn:
         queue = WORDS.encode("utf-8" if encoding == "SQL_ASCII" else encoding)

@@ -1,0 +1,27 @@
+create or replace function pgbaton._restore_key_locks(queue_ids integer[], singleton_keys text[])
+returns void
+language plpgsql volatile
+as $$
+declare
+    v_missing record;
+begin
+    for v_missing in
+        select k.queue_id, array_agg(k.singleton_key) as keys
+        from unnest(queue_ids, singleton_keys) as k (queue_id, singleton_key)
+        where not exists (
+            select from pgbaton.baton_lock as l
+            where l.queue_id = k.queue_id and l.singleton_key = k.singleton_key
+            offset 0
+        )
+        group by k.queue_id
+    loop
+        if not pgbaton._try_key_rows(v_missing.queue_id, v_missing.keys) and cardinality(v_missing.keys) > 1 then
+            -- An open producer is creating some of them. Later calls get to the rest.
+            perform pgbaton._try_key_rows(v_missing.queue_id, array[s.key])
+            from (select u.key from unnest(v_missing.keys) as u (key) order by random() limit 8) as s;
+        end if;
+    end loop;
+end;
+$$;
+comment on function pgbaton._restore_key_locks(integer[], text[]) is
+'Creates the lock rows that these distinct keys lack, as far as that is possible without waiting.';

@@ -1,0 +1,14 @@
+create or replace function pgbaton._try_baton_lock(queue_id integer, singleton_key text)
+returns boolean
+language plpgsql volatile
+as $$
+begin
+    perform from pgbaton.baton_lock as l
+    where l.queue_id = _try_baton_lock.queue_id and l.singleton_key = _try_baton_lock.singleton_key
+    for update skip locked;
+    return found;
+end;
+$$;
+comment on function pgbaton._try_baton_lock(integer, text) is
+'Takes the baton lock of a key without waiting. True means that later statements see every decision made about the key,
+and that no other transaction makes one until this one ends.';

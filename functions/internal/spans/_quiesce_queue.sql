@@ -1,0 +1,43 @@
+create or replace function pgbaton._quiesce_queue(queue text, with_jobs boolean)
+returns pgbaton.queue
+language plpgsql volatile
+as $$
+declare
+    v_queue pgbaton.queue;
+begin
+    perform pgbaton._begin_change(queue);
+    loop
+        v_queue := null;
+        begin
+            v_queue := pgbaton._seize_queue(queue);
+            if with_jobs then
+                perform pgbaton._lock_spans_of(v_queue.id);
+            end if;
+            perform from pgbaton.queue as q where q.id = v_queue.id for no key update nowait;
+            exit;
+        exception when lock_not_available then
+            if v_queue.id is null then
+                raise;  -- the caller's lock_timeout
+            end if;
+        end;
+        -- Claims stop, or busy workers could keep the queue from ever being free.
+        perform pg_advisory_xact_lock(pgbaton._advisory_class('queue drain'), v_queue.id);
+        begin
+            perform from pgbaton.span as s where with_jobs and s.queue_id = v_queue.id order by s.lo for update;
+            raise exception using errcode = 'PB000', message = 'releases the locks';
+        exception when sqlstate 'PB000' then
+            null;
+        end;
+        begin
+            perform pgbaton._lock_queue(queue);
+            raise exception using errcode = 'PB000', message = 'releases the lock';
+        exception when sqlstate 'PB000' then
+            null;
+        end;
+    end loop;
+    return v_queue;
+end;
+$$;
+comment on function pgbaton._quiesce_queue(text, boolean) is
+'_seize_queue, with the row of the queue locked and, with_jobs, all of its spans. It never waits for a worker while it
+keeps producers out, since the worker may enqueue before it commits. Raises what _seize_queue raises.';

@@ -1,0 +1,20 @@
+create or replace function pgbaton._advisory_class(name text)
+returns integer
+language sql immutable parallel safe
+as $$
+    select pgbaton._lock_class() + case name
+        when 'maintenance' then 0  -- tasks that one session does at a time
+        when 'queue policy' then 1  -- shared by producers, exclusive for a change of the queue
+        when 'inbox dedup' then 3  -- writers of enqueue_inbox with dedup ids; shared by spark_commit
+        when 'inbox keys' then 4  -- writers of enqueue_inbox with keys; shared if they are partitioned and sorted
+        when 'queue limits' then 5  -- shared by claims, exclusive for a change of the limits
+        when 'key limit' then 6  -- finishing a job against finding its key full, by stripe; never waited for
+        when 'queue change' then 7  -- calls that change or drop a queue
+        when 'queue drain' then 8  -- a change of the queue is waiting for workers, so claims skip the queue
+        when 'unseen key' then 9  -- replaces a row of key_lock that the producer's snapshot cannot see
+        when 'inbox part' then 10  -- partitions of the same number that are not sorted by key
+        else name::integer  -- raises; a null class would silently lock nothing
+    end
+$$;
+comment on function pgbaton._advisory_class(text) is
+'The first integer of an advisory lock, by its purpose. No search_path, so that it inlines to a constant.';
