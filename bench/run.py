@@ -24,6 +24,7 @@ import psycopg
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "python"))
 
 import http_streams
+import key_loads
 import limit_loads
 import old_snapshot
 import worker_runtime
@@ -542,6 +543,28 @@ def limits(bench: Bench) -> bool:
     return reached
 
 
+def web_transactions(bench: Bench) -> bool:
+    """Concurrent transactions that share no key, on a FIFO queue and on a standard queue."""
+    reached = True
+    for connections, jobs in ((16, 10), (32, 3)):
+        figures = key_loads.web_transactions(bench, connections, jobs)
+        goals = {
+            "slowdown": (1 / figures["ratio"], 1 / 0.7),
+            "deadlocks": (figures["deadlocks"], 0.0),
+            "lock_waits": (figures["lock_waits"], 0.0),
+        }
+        reached &= report(f"web_transactions_{connections}x{jobs}", figures, goals)
+    return reached
+
+
+def enqueue_new_keys(bench: Bench, keys: int = 100_000) -> bool:
+    """One transaction that enqueues a job for each of many new keys, against release 0.1.0."""
+    ours, released = map(cost_figures, key_loads.new_keys(bench, bench.count(keys)))
+    ratio = ours["server_cpu_us_per_job"] / released["server_cpu_us_per_job"]
+    figures = {**ours, "release_0_1_0": released, "ratio": round(ratio, 3)}
+    return report("enqueue_new_keys", figures, {"ratio": (ratio, 1.4)})
+
+
 def held_ten_minutes(bench: Bench) -> bool:
     """A snapshot held for ten minutes: keyed jobs, and claims of one, beside each other."""
     loads = [
@@ -570,6 +593,8 @@ def held_ten_minutes(bench: Bench) -> bool:
 WORKLOADS: dict[str, Callable[[Bench], bool]] = {
     "enqueue_batch": enqueue_batch,
     "enqueue_single": enqueue_single,
+    "enqueue_new_keys": enqueue_new_keys,
+    "web_transactions": web_transactions,
     "drain_bulk": drain_bulk,
     "drain_single": drain_single,
     "drain_keyed": drain_keyed,
@@ -588,7 +613,10 @@ WORKLOADS: dict[str, Callable[[Bench], bool]] = {
     "worker_idle": worker_idle,
     "http_streams": http_streams_open,
 }
-LARGE: dict[str, Callable[[Bench], bool]] = {"held_ten_minutes": held_ten_minutes}
+LARGE: dict[str, Callable[[Bench], bool]] = {
+    "held_ten_minutes": held_ten_minutes,
+    "enqueue_million_keys": partial(enqueue_new_keys, keys=1_000_000),
+}
 
 
 def prepare_template(server: embedded.Server) -> None:
