@@ -86,7 +86,7 @@ def test_the_sdist_takes_all_of_the_tree() -> None:
 
 def test_the_compose_file_runs_commands_that_are_there() -> None:
     services = yaml.safe_load((ROOT / "compose.yaml").read_text("utf-8"))["services"]
-    assert services["install"]["command"] == ["install"]
+    assert services["install"]["command"] == ["install", "--upgrade"]
     assert services["maintenance"]["command"] == ["maintain", "--every", "60"]
     assert all(
         port.startswith("127.0.0.1:")
