@@ -21,8 +21,8 @@ ROOT = Path(__file__).resolve().parents[1]
 DIST = ROOT / "dist"
 sys.path[:0] = [str(ROOT / "python" / "pgbaton"), str(ROOT / "migrations")]
 
-import _assemble  # type: ignore[import-not-found]  # noqa: E402
-import freeze  # type: ignore[import-not-found]  # noqa: E402
+import _assemble  # noqa: E402
+import freeze  # noqa: E402
 
 # What stands beside the scripts in the archive for PGXN.
 PAGES = ["ARCHITECTURE.md", "CHANGELOG.md", "LICENSE", "README.md", "SECURITY.md", "docs"]
