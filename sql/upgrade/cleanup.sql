@@ -54,7 +54,8 @@ begin
 
     foreach v_function in array v_obsolete loop
         if exists (
-            select from pg_depend as d where d.classid = 'pg_proc'::regclass and d.objid = v_function and d.deptype = 'e'
+            select from pg_depend as d
+            where d.classid = 'pg_proc'::regclass and d.objid = v_function and d.deptype = 'e'
         ) then
             execute format('alter extension pgbaton drop routine %s', v_function);
         end if;
