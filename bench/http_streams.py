@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "python" / "tests" / "gateway"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "python" / "tests"))
 
 from many import Reader, open_readers
 from serving import serving

@@ -21,6 +21,7 @@ from pgbaton.install import install
 ROOT = Path(__file__).resolve().parents[2]
 IMAGES = ROOT / "docs" / "images"
 sys.path.insert(0, str(ROOT / "python" / "tests" / "gateway"))
+sys.path.insert(0, str(ROOT / "python" / "tests"))
 SECONDS = 60
 
 
