@@ -55,11 +55,13 @@ begin
     ) as k;
     v_free := pgbaton._free_keys(queue.id, v_line_keys, has_baton_locks);
     v_is_head := array_fill(false, array[cardinality(los)]);
-    for v_first in
-        select k.first from unnest(v_line_keys, v_firsts) as k (line_key, first)
-        inner join unnest(v_free) as f (line_key) on f.line_key = k.line_key
-        where k.first is not null
-    loop
+    if cardinality(v_free) < cardinality(v_line_keys) then
+        v_firsts := array(
+            select k.first from unnest(v_line_keys, v_firsts) as k (line_key, first)
+            inner join unnest(v_free) as f (line_key) on f.line_key = k.line_key
+        );
+    end if;
+    foreach v_first in array coalesce(array_remove(v_firsts, null), '{}') loop
         v_is_head[v_first] := true;
         if los[v_first] < his[v_first] then  -- those behind it wait on
             los := los || (los[v_first] + 1);

@@ -4,6 +4,7 @@ language plpgsql volatile
 as $$
 declare
     v_sure text[] := '{}';
+    v_busy text[];
 begin
     -- As in _lock_key: whether the others are busy cannot be told, so their jobs wait for the next claim.
     if has_baton_locks then
@@ -23,10 +24,14 @@ begin
         from unnest(singleton_keys) as u (singleton_key)
         where u.singleton_key not in (select s.singleton_key from unnest(v_sure) as s (singleton_key));
     end if;
+    v_busy := pgbaton._busy_keys(queue_id, v_sure);
+    if v_busy = '{}' then
+        return v_sure;
+    end if;
     return array(
         select s.singleton_key from unnest(v_sure) as s (singleton_key)
         where s.singleton_key not in (
-            select b.singleton_key from unnest(pgbaton._busy_keys(queue_id, v_sure)) as b (singleton_key)
+            select b.singleton_key from unnest(v_busy) as b (singleton_key)
         )
     );
 end;
