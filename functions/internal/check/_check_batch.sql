@@ -21,7 +21,7 @@ begin
     select u.payload, u.ordinal into v_bad
     from (select unnest(payloads) as payload, generate_series(1, cardinality(payloads)) as ordinal) as u
     where u.payload is null or not (
-        octet_length(u.payload::text) < 4000 and pg_column_size(u.payload) < 4000 or pgbaton._fits(u.payload)
+        pg_column_size(u.payload) < 4000 and octet_length(u.payload::text) < 4000 or pgbaton._fits(u.payload)
     )
     limit 1;
     if found then

@@ -4,6 +4,9 @@ create or replace function pgbaton._check_payload(
 returns void
 language plpgsql immutable parallel safe
 as $$
+declare
+    v_problem text;
+    v_hint text := 'Store the data elsewhere and pass a reference to it.';
 begin
     if payload is null then
         raise exception using
@@ -11,21 +14,19 @@ begin
             message = name || ' is null',
             hint = concat('Pass a JSON value; leave it out for {}.', ' It is row ' || row_no || '.');
     end if;
-    if not pgbaton._fits(payload) then
-        raise exception using
-            errcode = 'PB011',
-            message = concat(name, ' ' || row_no) || case
-                when pg_column_size(array[payload]) > 16777216
-                    then format(' of %s bytes is above 16 MB', pg_column_size(array[payload]))
-                when jsonb_path_exists(payload, '$.**{501}') then ' is nested deeper than 500 levels'
-                else ' has a number of more than 4000 digits'
-            end,
-            hint = case
-                when jsonb_path_exists(payload, '$.**{501}') or pg_column_size(array[payload]) > 16777216
-                    then 'Store the data elsewhere and pass a reference to it.'
-                else 'Pass such a number as a text: many JSON parsers cannot read it.'
-            end;
+    if pgbaton._fits(payload) then
+        return;
+    elsif pg_column_size(array[payload]) > 16777216 then
+        v_problem := format('of %s bytes is above 16 MB', pg_column_size(array[payload]));
+    elsif jsonb_path_exists(payload, '$.**{501}') then
+        v_problem := 'is nested deeper than 500 levels';
+    elsif jsonb_path_exists(payload, '$.** ? (@ >= 1e4000 || @ <= -1e4000)') then
+        v_problem := 'has a number of more than 4000 digits';
+        v_hint := 'Pass such a number as a text: many JSON parsers cannot read it.';
+    else
+        v_problem := 'is above 16 MB as text, with its escapes and every digit of its numbers';
     end if;
+    raise exception using errcode = 'PB011', message = concat_ws(' ', name, row_no, v_problem), hint = v_hint;
 end;
 $$;
 comment on function pgbaton._check_payload(jsonb, text, bigint) is

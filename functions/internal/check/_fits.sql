@@ -10,8 +10,9 @@ as $$
         else pg_catalog.pg_column_size(array[payload]) <= 16777216
             and not pg_catalog.jsonb_path_exists(payload, '$.**{501}')
             and not pg_catalog.jsonb_path_exists(payload, '$.** ? (@ >= 1e4000 || @ <= -1e4000)')
+            and pgbaton._text_fits(payload)
     end
 $$;
 comment on function pgbaton._fits(jsonb) is
-'Whether a payload has at most 16 MB, 500 levels of nesting and 4,000 digits before the point of each number. No
-search_path, so that it inlines.';
+'Whether a payload has at most 16 MB, stored and as text, 500 levels of nesting and 4,000 digits before the point of
+each number. No search_path, so that it inlines.';
