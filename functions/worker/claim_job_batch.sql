@@ -105,7 +105,7 @@ begin
             if v_lanes.lane_ids is null then
                 v_lanes := pgbaton._lane_starts(v_open_ids, v_plain_ids, job_types, v_tags, v_unsettled_from);
             end if;
-            v_picked := pgbaton._pick_spans(v_lanes, v_limited_ids, v_missing, v_free);
+            v_picked := pgbaton._pick_spans(v_lanes, v_limited_ids, v_missing, v_free, worker_id);
             v_permits := v_picked.permits;
             exit when v_picked.jobs > 0;
             exit batch when v_is_tending;
@@ -244,7 +244,8 @@ comment on function pgbaton.claim_job_batch(text, text[], text[], text[], intege
 'Leases up to batch_size jobs to a worker and returns them, or none if no job is claimable: jobs of the queues (null:
 all), of the job types (null: all), that carry all of the tags ({}: all), by priority, then in line. At most one job of
 a FIFO key is out at a time, and never more jobs than the limits of the queue allow (set_queue_limits). Within the
-batch, jobs without a key that one session enqueued one by one come together.
+batch, jobs without a key that one session enqueued one by one come together. Jobs that repeatedly lost their leases
+together are kept apart, so that one that crashes its worker fails alone.
 
 lease: how long the jobs are held (default: that of the queue). Every later call shows the lease_token.
 Raises PB001 for an unknown queue, PB009, 2202E, 22004 or 22023 for a bad argument, and 40001 when its queue gets its

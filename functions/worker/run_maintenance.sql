@@ -30,7 +30,7 @@ begin
     foreach v_step in array array[
         'log of blocked keys', 'ends of blocks', 'blocks of long ago', 'dedup ids', 'rows staged by Spark',
         'runs of Spark', 'sleepers', 'sleepers that are gone', 'workers', 'lease losses', 'keys', 'rates of keys',
-        'starts of keys', 'sweep', 'clock',
+        'starts of keys', 'suspect jobs', 'sweep', 'clock',
         -- Both may wait: for jobs before keys, as retry_job does.
         'dead letters', 'schedules',
         -- After the steps that wait for producers, since producers may wait for this one.

@@ -23,6 +23,7 @@ declare
     v_open_ids integer[] := v_queues.ids;  -- whose limits let jobs start
     v_next_moment timestamptz;
     v_sleeper pgbaton.sleeper;
+    v_cohort constant bigint := case when pgbaton._has_cohorts() then pgbaton._held_cohort(worker_id) end;
 begin
     -- What is plainly right needs no call, as in claim_job_batch.
     if (octet_length(worker_id) between 1 and 255 and job_types is null
@@ -54,7 +55,7 @@ begin
         if v_queues.limited_ids is not null then
             v_open_ids := (pgbaton._open_queues(v_queues.ids, v_queues.limited_ids)).open_ids;
         end if;
-        if pgbaton._has_work(v_open_ids, v_queues.plain_ids, job_types, v_tags) then
+        if pgbaton._has_work(v_open_ids, v_queues.plain_ids, job_types, v_tags, v_cohort) then
             wait := '0';
             exit;
         end if;
@@ -80,6 +81,7 @@ begin
         wait := least(wait, v_next_moment - v_now);
     end if;
     if not v_sleeper.is_settled or v_next_moment <= v_now
+        or v_cohort is not null  -- no notification says that the worker is free for the next cohort
         or exists (select from pgbaton.baton_release as r where r.queue_id = any (v_queues.ids))
     then
         wait := least(wait, '0.2 seconds');

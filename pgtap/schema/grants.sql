@@ -91,6 +91,7 @@ insert into call values
 ('acknowledge_cancellation', 'work', $$pgbaton.acknowledge_cancellation(<cancelling>, true, {cancelling})$$, 'PB002'),
 ('worker_heartbeat', 'work', $$pgbaton.worker_heartbeat('their worker')$$, '({})'),
 ('unregister_worker', 'work', $$pgbaton.unregister_worker('their worker')$$, '(false)'),
+('take_lease_failures', 'work', $$pgbaton.take_lease_failures('{theirs}')$$, 'PB009'),
 ('mark_worker_unresponsive', 'work', $$pgbaton.mark_worker_unresponsive('their worker')$$, '(0)'),
 ('recover_stale_jobs', 'work', $$pgbaton.recover_stale_jobs('0')$$, '(0)'),
 ('recover_stale_jobs', 'work', $$pgbaton.recover_stale_jobs('0', 'theirs')$$, 'PB009'),

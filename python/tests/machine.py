@@ -694,6 +694,7 @@ class Machine(RuleBasedStateMachine):
             j for j in self.model.jobs.values() if j.ready and (queues is None or j.queue in queues)
         ]
         claimed = [self.model.jobs[row[0]] for row in rows]
+        open_to_all = self.without_other_cohorts(open_to_all, worker, claimed)
         assert len(claimed) == min(size, self.model.startable(open_to_all))
         assert {j.id for j in claimed} <= {j.id for j in open_to_all}
         self.check_order(claimed, open_to_all)
@@ -704,6 +705,18 @@ class Machine(RuleBasedStateMachine):
             assert (job.attempt, job.key) == (attempt, key)
         assert len({row[3] for row in rows}) <= 1
         self.tokens += sorted({row[3] for row in rows})
+
+    def without_other_cohorts(self, ready: list[Job], worker: str, claimed: list[Job]) -> list[Job]:
+        """A worker gets isolated jobs of one cohort: that which it holds, or the first it takes."""
+        isolated = "select job_id, cohort from pgbaton.suspect_job where cohort is not null"
+        cohorts = dict(self.conn.execute(isolated).fetchall())
+        held = [j for j in self.model.leased() if j.worker == worker and j.attempt > 1]
+        for jobs in (held, [j for j in claimed if j.state == "unknown_retry"]):
+            if own := max((cohorts.get(j.id, 0) for j in jobs), default=0):
+                return [
+                    j for j in ready if j.state != "unknown_retry" or cohorts.get(j.id, own) == own
+                ]
+        return ready
 
     def tend(self) -> None:
         """What a claim and the maintenance do by the way."""

@@ -460,6 +460,7 @@ ENDS_NO_RUNNING_JOB = {
     "start_jobs",
     "stop_waiting",
     "unregister_worker",
+    "take_lease_failures",
     "update_queue",
     "wait_for_jobs",
     "why_not_running",

@@ -1,12 +1,26 @@
-create or replace function pgbaton._has_work(queue_ids integer[], plain_ids integer[], job_types text[], tags text[])
+create or replace function pgbaton._has_work(
+    queue_ids integer[], plain_ids integer[], job_types text[], tags text[], cohort bigint default null
+)
 returns boolean
 language plpgsql volatile
 as $$
+declare
+    v_lanes constant pgbaton.lanes := pgbaton._lane_starts(
+        queue_ids, plain_ids, job_types, tags, pgbaton._unsettled_from()
+    );
 begin
-    return (pgbaton._lane_heads(
-        pgbaton._lane_starts(queue_ids, plain_ids, job_types, tags, pgbaton._unsettled_from()), 1
-    )).lane_ids is not null;
+    if cohort is null then
+        return (pgbaton._lane_heads(v_lanes, 1)).lane_ids is not null;
+    end if;
+    return exists (
+        select from unnest(v_lanes.lane_ids, v_lanes.starts) as l (id, start)
+        cross join lateral (
+            select from pgbaton.claimable_span as s
+            where s.lane_id = l.id and s.position >= l.start and pgbaton._fits_cohort(s.state, s.lo, cohort)
+            limit 1
+        ) as s
+    );
 end;
 $$;
-comment on function pgbaton._has_work(integer[], integer[], text[], text[]) is
-'Whether a lane that matches has a claimable job; arguments as those of _lane_starts.';
+comment on function pgbaton._has_work(integer[], integer[], text[], text[], bigint) is
+'Whether a lane that matches has a job that a worker holding this cohort may claim; other arguments as in _lane_starts.';

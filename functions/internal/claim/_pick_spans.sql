@@ -1,20 +1,22 @@
 create or replace function pgbaton._pick_spans(
-    lanes pgbaton.lanes, limited_ids integer[], batch_size integer, free pgbaton.permit[],
+    lanes pgbaton.lanes, limited_ids integer[], batch_size integer, free pgbaton.permit[], worker_id text default null,
     out his bigint[], out lone_his bigint[], out cut pgbaton.span, out los bigint[], out jobs bigint,
     out has_twins boolean, out permits pgbaton.permit[]
 )
 language plpgsql volatile
 as $$
 declare
-    v_plain cursor (a_lane_id integer, a_from bigint, a_to bigint) for
-        select s.lo, s.hi, s.position, num_nonnulls(s.singleton_key, s.claimed_at, s.run_at) as marks
+    v_plain cursor (a_lane_id integer, a_from bigint, a_to bigint, a_cohort bigint) for
+        select s.lo, s.hi, s.position, s.state, num_nonnulls(s.singleton_key, s.claimed_at, s.run_at) as marks
         from pgbaton.ready_span as s
         where s.lane_id = a_lane_id and s.position between a_from and a_to
+            and pgbaton._fits_cohort(s.state, s.lo, a_cohort)
         order by s.lane_id, s.position
         for update skip locked;
-    v_ordered cursor (a_lane_id integer, a_from bigint, a_to bigint) for
-        select s.lo, s.hi, s.position, s.held_key from only pgbaton.span as s
+    v_ordered cursor (a_lane_id integer, a_from bigint, a_to bigint, a_cohort bigint) for
+        select s.lo, s.hi, s.position, s.state, s.held_key from only pgbaton.span as s
         where s.lane_id = a_lane_id and s.ready and s.position between a_from and a_to
+            and pgbaton._fits_cohort(s.state, s.lo, a_cohort)
         order by s.lane_id, s.position
         for update skip locked;
     v_last constant bigint := 9223372036854775807;
@@ -25,6 +27,7 @@ declare
     v_first bigint;  -- the first position that was found in it
     v_step constant bigint := 1024 * least(batch_size, 16);  -- about sixteen claims: each span leaves one dead entry
     v_span record;
+    v_cohort bigint;  -- the only one whose jobs this worker may take, known once an isolated job was met
     v_keys text[] := '{}';
     v_missing bigint := batch_size;
     v_room bigint;  -- how many jobs of a span may be taken
@@ -41,7 +44,8 @@ begin
     los := '{}';
     lone_his := '{}';
     if cardinality(v_lanes.lane_ids) > 1 then  -- the scan of a single one finds out itself what is there
-        v_lanes := pgbaton._lane_heads(v_lanes, batch_size);
+        -- A lane of isolated jobs may yield nothing, so batch_size lanes may be too few.
+        v_lanes := pgbaton._lane_heads(v_lanes, case when not pgbaton._has_cohorts() then batch_size end);
     else
         v_lanes.heads := coalesce(v_lanes.heads, v_lanes.starts);
         v_begin := v_lanes.heads[1];
@@ -78,12 +82,18 @@ begin
         end if;
         -- One by one: locking more spans than are needed would starve the other workers.
         if v_lanes.are_plain[v_lane] then
-            open v_plain(v_lanes.lane_ids[v_lane], v_lanes.heads[v_lane], v_until);
+            open v_plain(v_lanes.lane_ids[v_lane], v_lanes.heads[v_lane], v_until, v_cohort);
             while v_missing > 0 loop
                 fetch v_plain into v_span;
                 exit when not found;
                 if v_first is null then
                     v_first := v_span.position;
+                end if;
+                if v_span.state = 'unknown_retry' and v_cohort is null and pgbaton._cohort_of(v_span.lo) > 0 then
+                    v_cohort := coalesce(pgbaton._held_cohort(worker_id), pgbaton._cohort_of(v_span.lo));
+                    close v_plain;
+                    open v_plain(v_lanes.lane_ids[v_lane], v_span.position + 1, v_until, v_cohort);
+                    continue when pgbaton._cohort_of(v_span.lo) <> v_cohort;
                 end if;
                 if v_gate is not null then
                     v_room := least(v_missing, v_span.hi - v_span.lo + 1);
@@ -121,12 +131,18 @@ begin
             end loop;
             close v_plain;
         else
-            open v_ordered(v_lanes.lane_ids[v_lane], v_lanes.heads[v_lane], v_until);
+            open v_ordered(v_lanes.lane_ids[v_lane], v_lanes.heads[v_lane], v_until, v_cohort);
             while v_missing > 0 loop
                 fetch v_ordered into v_span;
                 exit when not found;
                 if v_first is null then
                     v_first := v_span.position;
+                end if;
+                if v_span.state = 'unknown_retry' and v_cohort is null and pgbaton._cohort_of(v_span.lo) > 0 then
+                    v_cohort := coalesce(pgbaton._held_cohort(worker_id), pgbaton._cohort_of(v_span.lo));
+                    close v_ordered;
+                    open v_ordered(v_lanes.lane_ids[v_lane], v_span.position + 1, v_until, v_cohort);
+                    continue when pgbaton._cohort_of(v_span.lo) <> v_cohort;
                 end if;
                 v_room := least(v_missing, v_span.hi - v_span.lo + 1);
                 if v_gate is not null then
@@ -203,11 +219,12 @@ begin
     end if;
 end;
 $$;
-comment on function pgbaton._pick_spans(pgbaton.lanes, integer[], integer, pgbaton.permit[]) is
+comment on function pgbaton._pick_spans(pgbaton.lanes, integer[], integer, pgbaton.permit[], text) is
 'Locks the spans of the next batch_size claimable jobs, over all of the lanes by priority and position.
 Of standard queues these are the spans of ready_span that end with lone_his, each of one job without a key
 that nobody had yet, those that end with his, and what was cut off the front of another one.
 Of all others they are the spans that begin with los. jobs: how many they are. has_twins: two of them hold keys of one
-name. What the rate of its key does not let start is put off, and others are taken.
+name. What the rate of its key does not let start is put off, and others are taken. Isolated jobs are taken of one
+cohort only, that which the worker holds already, if any.
 permits: what it locked for those of limited queues, see _admit; null if there are none. free: those that _open_queues
 found when it looked for one more than batch_size.';

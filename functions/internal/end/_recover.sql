@@ -22,10 +22,10 @@ begin
     v_spent_ids := array(select j.job_id from pgbaton._jobs_of(v_living) as j where j.is_spent);
     v_spent := array(select s::pgbaton.span from unnest(v_living) as s where s.lo = s.hi and s.lo = any (v_spent_ids));
     perform pgbaton._requeue(
-        array(
+        pgbaton._isolate_suspects(array(
             select s::pgbaton.span from unnest(v_living) as s
             where s.lo < s.hi or s.lo <> all (v_spent_ids)
-        ),
+        )),
         'unknown_retry', v_now
     );
     if cardinality(v_spent_ids) > cardinality(v_spent) then
@@ -36,6 +36,12 @@ begin
         perform pgbaton._fail(
             v_spent, v_spent_ids, array_fill(reason, array[cardinality(v_spent_ids)]), true, null
         );
+        insert into pgbaton.lease_failure (job_id, lease_token, lease_until, failed_at, lane_id, attempt)
+        select j.job_id, (j.span).lease_token, (j.span).lease_until, v_now, (j.span).lane_id, (j.span).attempt
+        from pgbaton._jobs_of(v_living) as j
+        where j.job_id in (select unnest(v_spent_ids));
+        -- Names no job: the caller may be restricted to other queues.
+        raise notice using errcode = '01B01', message = 'a job lost the lease of its last attempt and failed';
     end if;
     return (select sum(s.hi - s.lo + 1) from unnest(spans) as s);
 end;

@@ -16,6 +16,7 @@ begin
         when 'released key' then perform pgbaton._pass_released(subject::bigint, subject::bigint);
         when 'putting off a key' then
             update pgbaton.baton_release as r set id = -r.id where r.id = subject::bigint and r.id > 0;
+        when 'suspect jobs' then perform pgbaton._forget_lost_leases(at);
         when 'rewinds' then perform pgbaton._gather_rewinds(subject::xid8);
         when 'ended leases' then
             return jsonb_build_object('recovered', pgbaton._recover(

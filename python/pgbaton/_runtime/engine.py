@@ -24,6 +24,7 @@ from pgbaton._runtime.acknowledger import Acknowledger
 from pgbaton._runtime.calling import run_async, run_sync, run_within
 from pgbaton._runtime.connection import BoundConnection
 from pgbaton._runtime.hooks import Failure, Hooks, Life, Observer, is_asynchronous
+from pgbaton._runtime.lease_failures import LeaseFailures
 from pgbaton._runtime.outcomes import (
     Completed,
     Failed,
@@ -138,7 +139,10 @@ class Engine:
         self._looking: asyncio.Task[None] | None = None
         self._missed: set[str] = set()
         """Queues that are not there."""
-        self._connection = BoundConnection(watchful(settings.dsn), settings.call_timeout)
+        self._lease_failures = LeaseFailures(self._take_lease_failures, self._note_lease_failure)
+        self._connection = BoundConnection(
+            watchful(settings.dsn), settings.call_timeout, self._lease_failures.on_notice
+        )
         self.client = AsyncClient(pool=self._connection)
         listen_dsn = settings.listen_dsn
         self._listener = None if listen_dsn is None else Listener(watchful(listen_dsn))
@@ -204,6 +208,7 @@ class Engine:
                 claiming,
                 asyncio.create_task(self._acknowledger.serve()),
                 asyncio.create_task(self._tender.serve()),
+                asyncio.create_task(self._lease_failures.serve()),
             ]
             # Not until the claim ends, which the server may keep from ending.
             stopped = asyncio.create_task(self._stop.wait())
@@ -259,6 +264,7 @@ class Engine:
         if self._life is not None:
             self._lives = True
             self._state = await self._life.begin()
+        await self._lease_failures.drain()
         self._is_introduced = True
         self._log(logging.INFO, "started", f"takes jobs of {queues}, {settings.capacity} at once")
 
@@ -481,6 +487,7 @@ class Engine:
             return
         for delay in (0.01, 0.1, 0.5):  # others may hold for a moment what there is
             if (await self._lie_down()).wait > timedelta(0):
+                await self._lease_failures.drain()
                 self.stop()
                 return
             await happens(self._stop, delay)
@@ -689,13 +696,26 @@ class Engine:
             self._work.set()
         self.counts = self.counts.with_one(kind_of(run, outcome))
         if isinstance(outcome, Failed):
-            is_final = is_last(run, outcome)
-            self._log_failure(run, outcome, is_final)
-            if run.job.queue in self._ordered:
-                self._log_block(run, is_final)
-            self._observe(Failure(run.job, outcome.error, outcome.message, is_final))
+            self._report_failure(run, outcome, is_last(run, outcome))
         elif log.isEnabledFor(logging.DEBUG):
             self._log_job(logging.DEBUG, "ended", run, f"ended: {type(outcome).__name__}")
+
+    async def _take_lease_failures(self) -> list[ClaimedJob]:
+        if self._stop.is_set() or not self._handlers.queues:
+            return []
+        return await self.client.take_lease_failures(
+            self._handlers.queues, self._handlers.job_types, self.settings.tags
+        )
+
+    def _note_lease_failure(self, job: ClaimedJob) -> None:
+        run = Run(RunningJob(*FIELDS(job)), NOBODY, self._state)
+        self._report_failure(run, Failed("its worker lost the lease"), is_final=True)
+
+    def _report_failure(self, run: Run, failed: Failed, is_final: bool) -> None:
+        self._log_failure(run, failed, is_final)
+        if run.job.queue in self._ordered:
+            self._log_block(run, is_final)
+        self._observe(Failure(run.job, failed.error, failed.message, is_final))
 
     def _observe(self, failure: Failure) -> None:
         for observer in self._hooks.observers_of(failure):

@@ -301,6 +301,34 @@ class WorkerCalls(Caller):
             last_id=integer(last_id),
         )
 
+    def take_lease_failures(
+        self,
+        queues: Iterable[str] | None = None,
+        job_types: Iterable[str] | None = None,
+        tags: Iterable[str] | None = None,
+    ) -> list[ClaimedJob]:
+        """Takes reports of jobs that failed permanently because their last attempt lost its lease.
+
+        Args:
+            queues (Iterable[str]): default all.
+            job_types (Iterable[str]): default all.
+            tags (Iterable[str]): a job must carry all of them; default none.
+
+        Returns:
+            list[ClaimedJob]: up to 100, each once, as they were last claimed. Nothing is leased.
+
+        Raises:
+            UnknownQueue: one of the queues does not exist.
+        """
+        return self._rows(
+            ClaimedJob,
+            "take_lease_failures",
+            {},
+            queues=texts(queues),
+            job_types=texts(job_types),
+            tags=texts(tags),
+        )
+
     def parent_outcomes(self, job_id: int, lease_token: int | None = None) -> list[JobOutcome]:
         """How the jobs ended for which a running job has waited, with results and errors.
 

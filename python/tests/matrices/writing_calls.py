@@ -222,6 +222,7 @@ RECIPES: dict[str, dict[str, str]] = {
     "report_progress": {"": "select pgbaton.report_progress(%(run)s, %(token)s, 50)"},
     "worker_heartbeat": {"": "select pgbaton.worker_heartbeat(%(worker)s)"},
     "unregister_worker": {"": "select pgbaton.unregister_worker(%(worker)s)"},
+    "take_lease_failures": {"": "select count(*) from pgbaton.take_lease_failures()"},
     "mark_worker_unresponsive": {"": "select pgbaton.mark_worker_unresponsive(%(worker)s)"},
     "recover_stale_jobs": {"": "select pgbaton.recover_stale_jobs('0', %(queue)s)"},
     "run_maintenance": {"": "select pgbaton.run_maintenance()"},

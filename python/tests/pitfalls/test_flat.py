@@ -402,6 +402,7 @@ NOT_COUNTED = {
     "subscribe": "a setting",
     "unsubscribe": "a setting",
     "unregister_worker": "once in the life of a worker",
+    "take_lease_failures": "once a minute",
 }
 QUICK = (
     "claims of one from bulk spans",

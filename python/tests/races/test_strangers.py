@@ -173,6 +173,7 @@ WORKING: dict[str, Callable[[Stranger], None]] = {
         " pgbaton.stop_job_with_retry(%(job)s, 'no', %(token)s)"
     ),
     "unregister_worker": simply("select pgbaton.unregister_worker(%(worker)s)"),
+    "take_lease_failures": simply("select from pgbaton.take_lease_failures()"),
     "wait_for_jobs": simply("select from pgbaton.wait_for_jobs(%(worker)s, '{q}')"),
     "worker_heartbeat": simply("select pgbaton.worker_heartbeat(%(worker)s)"),
 }

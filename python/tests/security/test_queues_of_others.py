@@ -36,6 +36,7 @@ CALLS = {
     "worker_heartbeat": "select pgbaton.worker_heartbeat('theirs')",
     "mark_worker_unresponsive": "select pgbaton.mark_worker_unresponsive('theirs')",
     "recover_stale_jobs": "select pgbaton.recover_stale_jobs('0')",
+    "take_lease_failures": "select id from pgbaton.take_lease_failures()",
     "claim_job_batch": "select id from pgbaton.claim_job_batch('mine')",
     "cancel_jobs": "select * from pgbaton.cancel_jobs(job_ids => array[%(job)s])",
     "cancel_jobs by tags": "select * from pgbaton.cancel_jobs('{x}')",

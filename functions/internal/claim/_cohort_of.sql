@@ -1,0 +1,9 @@
+create or replace function pgbaton._cohort_of(job_id bigint)
+returns bigint
+language plpgsql stable
+as $$
+begin
+    return (select j.cohort from pgbaton.suspect_job as j where j.job_id = _cohort_of.job_id);
+end;
+$$;
+comment on function pgbaton._cohort_of(bigint) is 'The cohort of an isolated job; null for any other job.';
