@@ -37,6 +37,7 @@ declare
     v_to_share pgbaton.span[];
     v_full_los bigint[];  -- which of them are the last that may run of their keys
     v_started pgbaton.span[];  -- under a limit, in earlier rounds
+    v_incomplete pgbaton.span[];  -- leased in rounds that returned fewer jobs than they picked
     v_first_day date;
     v_last_day date;
     v_claimed_at timestamptz;
@@ -168,8 +169,12 @@ begin
                 coalesce((j.options).max_attempts, v_queue.max_attempts) + coalesce(v_span.extra_attempts, 0),
                 j.payload, j.created_at, v_span.run_at, v_claimed_at, v_span.lease_until, v_token, (j.options).headers
             from pgbaton.job as j
-            where j.day = v_span.day and j.id between v_span.lo and v_span.hi
+            where j.day = v_span.day and j.id between v_span.lo and v_span.hi and pgbaton._is_deliverable(j.payload)
             order by j.id;
+            get diagnostics v_claimed = row_count;
+            if v_claimed <= v_span.hi - v_span.lo then
+                v_incomplete := v_incomplete || v_span;
+            end if;
             exit;
         end if;
         v_spans := null;
@@ -222,12 +227,14 @@ begin
             select k.id, k.options, k.payload, k.created_at
             from pgbaton.job as k
             where k.day = s.day and k.day >= v_first_day and k.day <= v_last_day and k.id between s.lo and s.hi
+                and pgbaton._is_deliverable(k.payload)
             order by k.id
             offset 0
         ) as j
         order by s.priority desc, s.position;
         get diagnostics v_claimed = row_count;
         exit when v_claimed = v_picked.jobs;
+        v_incomplete := v_incomplete || v_spans;
         -- Of a key that is paused or broken: others instead.
         perform pgbaton._set_aside(v_picked.los);
         v_ids := pgbaton._still_open(v_ids, v_limited_ids, v_to_share);
@@ -237,6 +244,9 @@ begin
     -- At last, so that no job is the second one of its key.
     if v_to_share is not null then
         perform pgbaton._share_keys(v_to_share, v_full_los);
+    end if;
+    if v_incomplete is not null then
+        perform pgbaton._fail_undeliverable(v_incomplete);
     end if;
 end;
 $$;

@@ -10,7 +10,7 @@ as $$
         else pg_catalog.pg_column_size(array[payload]) <= 16777216
             and not pg_catalog.jsonb_path_exists(payload, '$.**{501}')
             and not pg_catalog.jsonb_path_exists(payload, '$.** ? (@ >= 1e4000 || @ <= -1e4000)')
-            and pgbaton._text_fits(payload)
+            and pgbaton._is_printable(payload) and pg_catalog.octet_length(payload::text) <= 16777216
     end
 $$;
 comment on function pgbaton._fits(jsonb) is
