@@ -23,4 +23,4 @@ begin
 end;
 $$;
 comment on function pgbaton._has_work(integer[], integer[], text[], text[], bigint) is
-'Whether a lane that matches has a job that a worker holding this cohort may claim; other arguments as in _lane_starts.';
+'Whether a lane that matches has a job that a worker holding this cohort may claim; see also _lane_starts.';
