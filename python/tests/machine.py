@@ -531,8 +531,7 @@ class Machine(RuleBasedStateMachine):
         )
         earlier = self.model.queued(queue, name)
         how, dedup_id = ("skip", f"id {self.model.draw()}") if skips else ("error", None)
-        is_in_line = queue != "singleton" or not delay  # else it comes into line when it is due
-        if self.model.is_locked(queue, name) and is_in_line:
+        if self.model.is_locked(queue, name):
             self.blocked(query, queue, name, delay, how, dedup_id)
             return
         if earlier and not skips:

@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, timezone
+from functools import cache
 from typing import Any
 
 import psycopg
@@ -86,6 +87,7 @@ def functions(database: str) -> dict[str, Function]:
     }
 
 
+@cache
 def public_names() -> set[str]:
     files = _assemble.function_files(_assemble.source_root())
     return {file.stem for file in files if _assemble.audience_of(file) in AUDIENCES}

@@ -311,7 +311,7 @@ class WorkerCalls(Caller):
         Args:
             queues (Iterable[str]): default all.
             job_types (Iterable[str]): default all.
-            tags (Iterable[str]): a job must carry all of them; default none.
+            tags (Iterable[str]): a job must carry all of them; default {}, any job.
 
         Returns:
             list[ClaimedJob]: up to 100, each once, as they were last claimed. Nothing is leased.

@@ -143,11 +143,11 @@ def neighbours_keep_their_attempts(open_session: Open) -> None:
     with Clock(db.conn) as clock:
         db.rows("select pgbaton.create_queue('q', lease => '1 minute', max_attempts => 9)")
         first, second = db.enqueue("q"), db.enqueue("q")
-        for size in (1, 2, 2):  # the first is always one attempt ahead
+        for size in (1, 2):  # the first is one attempt ahead; a third round would isolate both
             db.claim("q", size)
             clock.advance("2 minutes")
         attempts = "select id, attempt from pgbaton.claim_job_batch('w', '{q}') order by id"
-        assert db.rows(attempts) == [(first, 4), (second, 3)]
+        assert db.rows(attempts) == [(first, 3), (second, 2)]
 
 
 def a_retried_job_is_next(open_session: Open) -> None:

@@ -33,6 +33,7 @@ MENDED = {
 KEPT_FOR_LONGER = {
     ("job_history", "finished_at"),
     ("dedup", "created_at"),
+    ("lease_failure", "failed_at"),
     ("baton_lock", "expires_at"),
     ("enqueue_run", "begun_at"),
     ("enqueue_ledger", "noted_at"),
@@ -56,6 +57,7 @@ ONLY_SHOWN = {
     ("job_wait", "run_at"),
     ("key_block", "blocked_at"),
     ("kv", "updated_at"),
+    ("lease_failure", "lease_until"),
     ("paused_key", "paused_at"),
     ("queue", "created_at"),
     ("queue_grant", "granted_at"),

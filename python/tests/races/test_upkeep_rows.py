@@ -209,6 +209,7 @@ WITHOUT_ROWS = {
     "sweep": "tries its parts by themselves",
     "clock": "only after the clock was set back: test_clock_set_back.py",
     "schedules": "tries each by itself",
+    "suspect jobs": "only deletes, and skips locked rows",
     "note of the time": "one row",
     "inbox": "empties a table as a whole",
 }
