@@ -19,7 +19,7 @@ declare
     v_lo bigint;
     v_hi bigint;
     v_position bigint;
-    v_state pgbaton.job_state;
+    v_may_be_isolated boolean;
 begin
     if cardinality(v_lane_ids) <> 1 then
         return;
@@ -36,7 +36,7 @@ begin
     end if;
     -- At first within bounds, as _pick_spans scans.
     foreach v_until in array array[v_start + 64 * (32 + batch_size), 9223372036854775807] loop
-        select s.lo, s.hi, s.position, s.state into v_lo, v_hi, v_position, v_state
+        select s.lo, s.hi, s.position, s.state = 'unknown_retry' into v_lo, v_hi, v_position, v_may_be_isolated
         from pgbaton.ready_span as s
         where s.lane_id = v_lane_ids[1] and s.position between v_start and v_until
         order by s.lane_id, s.position
@@ -49,7 +49,7 @@ begin
         cut.lo := v_lo;
         cut.hi := v_lo + batch_size - 1;
         cut.position := v_position - (v_hi - cut.hi);
-    elsif v_hi - v_lo + 1 = batch_size and v_state <> 'unknown_retry' then  -- else it may be isolated
+    elsif v_hi - v_lo + 1 = batch_size and not v_may_be_isolated then
         delete from pgbaton.ready_span as s where s.hi = v_hi returning s.* into cut;
     else
         lanes := row(v_lane_ids, array[priority], '{t}', array[v_start], array[v_start], array[v_position]);
