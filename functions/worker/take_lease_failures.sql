@@ -14,9 +14,6 @@ declare
     v_queue_ids constant integer[] := (pgbaton._claimable_queues(queues)).ids;
 begin
     perform pgbaton._check_flat('job_types', array_ndims(job_types));
-    if not exists (select from pgbaton.lease_failure) then
-        return;
-    end if;
     return query
     with chosen as materialized (
         select f.*, l.job_type, l.tags as lane_tags, l.priority
