@@ -77,7 +77,8 @@ begin
         loop
             if v_is_tending then
                 perform pgbaton._tend(v_now);
-            elsif v_unsettled_from is not null then
+            end if;
+            if v_unsettled_from is not null then
                 perform pgbaton._pass_on();
             end if;
             if v_unsettled_from is not null or v_is_tending then

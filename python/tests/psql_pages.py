@@ -66,10 +66,8 @@ def assert_prints_what_it_shows(
     """A block without shown output must only not be an error."""
     found = steps(page)
     printed = run(dsn, found)
-    assert [
-        (step.statements, comparable(out))
-        for step, out in zip(found, printed, strict=True)
-        if step.shown is not None
-    ] == [(step.statements, comparable(step.shown)) for step in found if step.shown is not None]
     for step, out in zip(found, printed, strict=True):
         assert step.shown is not None or "ERROR" not in out, step.statements + out
+        assert step.shown is None or comparable(out) == comparable(step.shown), (
+            f"{step.statements}printed\n{out}and the page shows\n{step.shown}"
+        )

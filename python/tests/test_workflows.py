@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
+import pytest
 from psql_pages import assert_prints_what_it_shows
 
 from pgbaton import Client, _assemble
@@ -14,6 +15,19 @@ PAGE = _assemble.source_root() / "docs" / "workflows.md"
 
 def test_the_page(dsn: str) -> None:
     assert_prints_what_it_shows(PAGE, dsn)
+
+
+@pytest.mark.parametrize("idle", ["0 s", "1 s"])
+def test_a_claim_follows_a_cancellation_however_long_the_session_was_idle(db, clock, idle):
+    client = Client(connection=db.conn)
+    client.create_queue("trips", max_attempts=1)
+    hotel = client.enqueue_job("trips")
+    card = client.enqueue_job("trips", after=[hotel], on_failed="cancel")
+    undo = client.enqueue_job("trips", after=[card], on_failed="run")
+    [job] = client.claim_job_batch("w", ["trips"])
+    client.fail_job(job.id, "full", job.lease_token)
+    clock.advance(idle)
+    assert [job.id for job in client.claim_job_batch("w", ["trips"])] == [undo]
 
 
 def test_its_python(dsn: str) -> None:

@@ -178,7 +178,7 @@ def test_what_was_claimed_and_not_started_goes_back(
     worker = Worker(dsn)
     worker.handler("orders")(lambda job: seen.append(job.id))
     job_id = client.enqueue_job("orders", singleton_key="a")
-    conn.execute("begin; lock table pgbaton.watermark in access exclusive mode")
+    conn.execute("begin; lock table pgbaton.span in exclusive mode")
     with running(worker) as it:
         wait_until(lambda: waits_for_a_lock(dsn, "claim_job_batch"))
         it.stop()
