@@ -1,5 +1,6 @@
 """pgbaton: a job queue inside PostgreSQL with strict order per key."""
 
+from pgbaton import _logging
 from pgbaton._arguments import DEFAULT, Default, Interval, JobFilter, JobSearch, Json, NewJob
 from pgbaton._codec import CodecError
 from pgbaton.client import AsyncClient, AsyncPool, Client, Pool
@@ -68,6 +69,8 @@ from pgbaton.worker import (
     Worker,
     current_job,
 )
+
+_logging.install_filters()
 
 __all__ = [
     "DEFAULT",

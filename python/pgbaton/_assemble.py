@@ -83,7 +83,7 @@ def _unpack(packed: Traversable, target: Path) -> None:
 
 
 def version(root: Path) -> str:
-    found = _VERSION.search((root / _CONTROL).read_text())
+    found = _VERSION.search((root / _CONTROL).read_text("utf-8"))
     if not found:
         raise SourceError(f"{root / _CONTROL} has no default_version")
     return found[1]

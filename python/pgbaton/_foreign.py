@@ -131,6 +131,28 @@ def is_session(lender: object) -> bool:
     return not is_one_of(lender, "sqlalchemy", ("Connection", "AsyncConnection"))
 
 
+def bind_arguments(session: Any) -> dict[str, Any] | None:
+    """For Session.connection: the PostgreSQL engine of a session that has only `binds`."""
+    from sqlalchemy.exc import UnboundExecutionError
+
+    if is_one_of(session, "sqlalchemy", ("scoped_session", "async_scoped_session")):
+        session = session()
+    session = getattr(session, "sync_session", session)
+    try:
+        session.get_bind()
+    except UnboundExecutionError:
+        # Private before SQLAlchemy 2.1.
+        binds = getattr(session, "binds", None) or getattr(session, "_Session__binds", {})
+        engines = {bind for bind in binds.values() if bind.dialect.name == "postgresql"}
+        if len(engines) == 1:
+            return {"bind": engines.pop()}
+        raise UnboundExecutionError(
+            f"the session is bound to {len(engines)} PostgreSQL engines: pass"
+            ' session.connection(bind_arguments={"mapper": Model}) instead of the session'
+        ) from None
+    return None
+
+
 def is_one_of(thing: object, package: str, names: tuple[str, ...]) -> bool:
     """Whether its class, or one that it comes from, has one of these names in that package."""
     return any(

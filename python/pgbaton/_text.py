@@ -3,10 +3,31 @@
 from __future__ import annotations
 
 import dataclasses
+import json
+import re
 from datetime import datetime, timedelta
 from typing import Any
 
 import psycopg
+
+
+def printable(text: str) -> str:
+    """Users' text for one line of a terminal or log: control characters become escapes."""
+    if text.isprintable():
+        return text
+    return "".join(c if c.isprintable() else repr(c)[1:-1] for c in text)
+
+
+def printable_lines(text: str) -> str:
+    """Like `printable`, but keeps line breaks and tabs."""
+    return re.sub(r"[^\n\t]+", lambda part: printable(part[0]), text)
+
+
+def printable_json(text: str) -> str:
+    """The same JSON value, with JSON escapes for the control characters that JSON allows."""
+    return re.sub(
+        r"[^\x00-\x7e]", lambda c: c[0] if c[0].isprintable() else json.dumps(c[0])[1:-1], text
+    )
 
 
 def sentence(error: psycopg.Error) -> str:

@@ -10,9 +10,12 @@ import json
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from pgbaton._arguments import NewJob
+
+if TYPE_CHECKING:
+    from opentelemetry.trace import Span
 
 Headers: TypeAlias = Mapping[str, str]
 MOST_BYTES = 4096
@@ -59,6 +62,24 @@ def within(headers: Headers | None) -> Iterator[None]:
         yield
     finally:
         context.detach(token)
+
+
+def type_name(kind: type[BaseException]) -> str:
+    """An exception class as OpenTelemetry's SDK names it."""
+    module = kind.__module__
+    return kind.__qualname__ if module == "builtins" else f"{module}.{kind.__qualname__}"
+
+
+def record_failure(
+    span: Span, error_type: str | None, message: str, stacktrace: str | None
+) -> None:
+    """Marks a span as failed, by OpenTelemetry's conventions for errors and exceptions."""
+    from opentelemetry.trace import StatusCode
+
+    event = {"type": error_type, "message": message, "stacktrace": stacktrace}
+    span.add_event("exception", {f"exception.{k}": text for k, text in event.items() if text})
+    span.set_attribute("error.type", error_type or "_OTHER")
+    span.set_status(StatusCode.ERROR, message)
 
 
 def _current() -> dict[str, str]:

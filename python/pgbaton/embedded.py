@@ -5,10 +5,8 @@ It runs the programs of a wheel or of the system directly and never uses a wheel
 
 from __future__ import annotations
 
-import fcntl
 import importlib.util
 import os
-import pwd
 import re
 import secrets
 import shlex
@@ -22,8 +20,11 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from types import TracebackType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
+
+if TYPE_CHECKING:
+    from pwd import struct_passwd
 
 SUPPORTED = range(15, 19)
 WHEELS = (
@@ -226,6 +227,8 @@ class Server:
         settings: Mapping[str, str] | None = None,
         throw_away: bool = False,
     ) -> None:
+        if not hasattr(os, "geteuid"):
+            raise ServerError("the embedded server needs Linux or macOS: set PGBATON_DSN instead")
         chosen = bindir or _bindir_for(home)
         self.home = (home or data_home() / str(chosen.major)).absolute()
         self.data = self.home / "data"
@@ -307,6 +310,8 @@ class Server:
 
     @contextmanager
     def _locked(self) -> Iterator[None]:
+        import fcntl
+
         self._make_home()
         with (self.home / "lock").open("a") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
@@ -534,7 +539,9 @@ def _server_account(data: Path) -> Account | None:
     raise ServerError("PostgreSQL does not run as root and there is no account postgres or nobody")
 
 
-def _accounts(data: Path) -> Iterator[pwd.struct_passwd]:
+def _accounts(data: Path) -> Iterator[struct_passwd]:
+    import pwd
+
     if data.exists() and data.stat().st_uid != 0:
         yield pwd.getpwuid(data.stat().st_uid)
     for name in ("postgres", "nobody"):

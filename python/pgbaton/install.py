@@ -13,6 +13,7 @@ from psycopg import sql
 from psycopg.rows import tuple_row
 
 from pgbaton import _assemble
+from pgbaton._dsn import resolve
 
 Outcome = Literal["installed", "unchanged", "replaced", "upgraded"]
 
@@ -147,7 +148,7 @@ def _update_extension(conn: psycopg.Connection[Any]) -> None:
 def _alone(target: psycopg.Connection[Any] | str) -> Iterator[psycopg.Connection[Any]]:
     """A transaction in which nobody else installs or upgrades."""
     if isinstance(target, str):
-        with psycopg.connect(target, autocommit=True) as conn, _alone(conn):
+        with psycopg.connect(resolve(target), autocommit=True) as conn, _alone(conn):
             yield conn
         return
     if target.info.transaction_status != psycopg.pq.TransactionStatus.IDLE:

@@ -12,6 +12,7 @@ import typer
 from psycopg import sql
 
 from pgbaton import install as installer
+from pgbaton._dsn import resolve
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._io import Yes, confirm
 from pgbaton.cli._setup import note_outcome
@@ -22,7 +23,8 @@ DATABASE = "pgbaton"
 
 def own_dsn() -> str | None:
     """The server of the user's own, if one is named."""
-    return os.environ.get("PGBATON_DSN") or None
+    named = os.environ.get("PGBATON_DSN")
+    return resolve(named) if named else None
 
 
 def start_server() -> str:

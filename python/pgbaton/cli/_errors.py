@@ -13,10 +13,10 @@ import typer
 from rich.console import Console
 
 from pgbaton._assemble import SourceError
+from pgbaton._dsn import resolve
 from pgbaton._extras import MissingExtra
-from pgbaton._text import sentence
+from pgbaton._text import printable, sentence
 from pgbaton.cli._hints import NO_DATABASE, hint_of
-from pgbaton.cli._text import clean
 from pgbaton.embedded import ServerError
 from pgbaton.install import InstallError
 
@@ -28,7 +28,7 @@ UNHEALTHY = 3
 
 EXPECTED = (InstallError, MissingExtra, OSError, ServerError, SourceError, ValueError)
 
-notes = Console(stderr=True, highlight=False, soft_wrap=True)
+notes = Console(stderr=True, highlight=False, markup=False, emoji=False, soft_wrap=True)
 
 
 def one_sentence_errors(command: Callable[P, None]) -> Callable[P, None]:
@@ -37,11 +37,17 @@ def one_sentence_errors(command: Callable[P, None]) -> Callable[P, None]:
     @wraps(command)
     def run(*args: P.args, **kwargs: P.kwargs) -> None:
         try:
+            if isinstance(dsn := kwargs.get("dsn"), str):
+                kwargs["dsn"] = resolve(dsn)
             command(*args, **kwargs)
+        except typer.BadParameter as error:
+            error.message = printable(error.message)
+            raise
         except BrokenPipeError:  # whoever read has seen enough
             raise
         except psycopg.Error as error:
-            is_unnamed = kwargs.get("dsn") == "" and error.sqlstate is None
+            is_lost = isinstance(error, psycopg.OperationalError) and error.sqlstate is None
+            is_unnamed = is_lost and kwargs.get("dsn") == ""
             fail(sentence(error), NO_DATABASE if is_unnamed else hint_of(error))
         except EXPECTED as error:
             fail(str(error))
@@ -55,22 +61,22 @@ def hint_at_database(dsn: object) -> Iterator[None]:
     try:
         yield
     except psycopg.OperationalError as error:
-        if dsn or error.sqlstate is not None:
+        if dsn or resolve("") or error.sqlstate is not None:
             raise
         fail(sentence(error), NO_DATABASE)
 
 
 def fail(message: str, hint: str | None = None, code: int = FAILED) -> NoReturn:
     """Ends the command."""
-    say(f"pgbaton: {clean(message)}", style="red")
+    say(f"pgbaton: {message}", style="red")
     if hint:
-        say(f"hint: {clean(hint)}")
+        say(f"hint: {hint}")
     raise typer.Exit(code)
 
 
 def say(message: str, style: str | None = None) -> None:
     """Notes for people go to stderr: stdout is for what was asked."""
-    notes.print(message, style=style, markup=False)
+    notes.print(printable(message), style=style)
 
 
 @contextmanager

@@ -18,17 +18,18 @@ from rich.table import Table
 from rich.text import Text
 
 from pgbaton._calls import JsonTextLoader
+from pgbaton._dsn import resolve
 from pgbaton._json_text import JsonText, pretty, read, write
-from pgbaton._text import plain
+from pgbaton._text import plain, printable, printable_json, printable_lines
 from pgbaton.cli._errors import FAILED, USAGE, fail, notes, say
-from pgbaton.cli._text import clean, shown
+from pgbaton.cli._text import shown
 from pgbaton.client import Client
 
 
 def _queue_names(incomplete: str) -> list[str]:
     """For the completion of the shell, which knows no option yet but the environment."""
-    dsn = make_conninfo(os.environ.get("PGBATON_DSN", ""), connect_timeout=2)
     try:
+        dsn = make_conninfo(resolve(os.environ.get("PGBATON_DSN", "")), connect_timeout=2)
         with Client(dsn) as client:
             return [name for name in client.granted_queues() if name.startswith(incomplete)]
     except psycopg.Error:
@@ -56,7 +57,6 @@ MaybeQueue: TypeAlias = Annotated[
     typer.Argument(help="This queue only.", autocompletion=_queue_names, show_default="all"),
 ]
 JobId: TypeAlias = Annotated[int, typer.Argument(help="Id of the job.")]
-JobIds: TypeAlias = Annotated[list[int], typer.Argument(help="Ids of the jobs.")]
 
 
 class TextClient(Client):
@@ -82,9 +82,9 @@ def transaction_of(dsn: str) -> Iterator[Client]:
 
 def out(fits_columns: bool = False) -> Console:
     """Stdout. Not a terminal: lines as long as they are, or as COLUMNS says."""
-    console = Console(highlight=False)
+    console = Console(highlight=False, markup=False, emoji=False)
     if not (console.is_terminal or (fits_columns and "COLUMNS" in os.environ)):
-        console = Console(highlight=False, width=10_000)
+        console = Console(highlight=False, markup=False, emoji=False, width=10_000)
     return console
 
 
@@ -93,7 +93,7 @@ NAMES = ("queue", "name", "singleton_key", "job_type")
 
 def print_json(value: Any) -> None:
     """The one document of --json."""
-    print(pretty(write(plain(value))))
+    print(printable_json(pretty(write(plain(value)))))
 
 
 def print_rows(rows: Sequence[Any], columns: Iterable[str], as_json: bool, nothing: str) -> None:
@@ -121,8 +121,11 @@ def table_of(rows: Sequence[Any], columns: Iterable[str]) -> Table:
 
 def cell_text(name: str, value: Any) -> str:
     """Ids are names, not amounts; a name is whole: a command has to know it."""
-    is_name = value is not None and (name in NAMES or name == "id" or name.endswith("_id"))
-    return " ".join(clean(str(value)).split("\n")) if is_name else shown(value)
+    return printable(str(value)) if value is not None and _is_name(name) else shown(value)
+
+
+def _is_name(field: str) -> bool:
+    return field in NAMES or field == "id" or field.endswith("_id")
 
 
 def print_record(row: Any, as_json: bool) -> None:
@@ -141,11 +144,11 @@ def print_record(row: Any, as_json: bool) -> None:
         if isinstance(value, datetime):
             text = f"{value:%Y-%m-%d %H:%M:%S%z} ({shown(value)})"
         elif isinstance(value, dict):
-            text = clean(pretty(write(plain(value))))
+            text = printable_json(pretty(write(plain(value))))
         elif isinstance(value, bool):
             text = "yes" if value else "no"
         elif isinstance(value, str | int):
-            text = clean(str(value))
+            text = (printable if _is_name(name) else printable_lines)(str(value))
         else:
             text = shown(value)
         table.add_row(name.replace("_", " "), Text(text))
@@ -161,7 +164,7 @@ def print_answer(answer: dict[str, Any], text: object, as_json: bool) -> None:
     if as_json:
         print_json(answer)
     else:
-        print(clean(str(text)))
+        print(printable(str(text)))
 
 
 def print_done(done: dict[str, Any], sentence: str, as_json: bool) -> None:
@@ -178,7 +181,7 @@ def confirm(question: str, yes: bool) -> None:
         return
     if not _is_asked():
         fail(f"there is nobody to ask: {question}", "Pass --yes; nothing was changed.", USAGE)
-    if not typer.confirm(question, err=True):
+    if not typer.confirm(printable(question), err=True):
         fail("nothing was changed", code=FAILED)
 
 

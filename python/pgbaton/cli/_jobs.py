@@ -9,7 +9,7 @@ from typing import Annotated, Any, TypeAlias
 import typer
 
 from pgbaton._arguments import JobSearch
-from pgbaton._text import plain
+from pgbaton._text import plain, printable, printable_lines
 from pgbaton.cli._errors import say
 from pgbaton.cli._filters import act, filtered, found, jobs_text, say_more
 from pgbaton.cli._hints import in_commands
@@ -28,7 +28,7 @@ from pgbaton.cli._io import (
     print_rows,
     transaction_of,
 )
-from pgbaton.cli._text import clean, duration, when
+from pgbaton.cli._text import duration, when
 from pgbaton.client import Client
 from pgbaton.models import JobAttempt, JobDependency, elapsed
 
@@ -87,7 +87,7 @@ def show(
         return
     print_record(info, as_json)
     for other in others:
-        print(clean(dependency_text(job, other)))
+        print(printable(dependency_text(job, other)))
     for attempt in tried:
         print_attempt(attempt)
 
@@ -103,10 +103,10 @@ def print_attempt(attempt: JobAttempt) -> None:
         f"by {attempt.worker_id}" if attempt.worker_id else "",
     ]
     print()
-    print(clean(", ".join(word for word in words if word)))
+    print(printable(", ".join(word for word in words if word)))
     for text in (attempt.error_message, attempt.error_stack):
         if text:
-            print(clean(indent(text.rstrip(), "  ")))
+            print(printable_lines(indent(text.rstrip(), "  ")))
 
 
 def dependency_text(job: int, dependency: JobDependency) -> str:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import sys
 from typing import Annotated
 
 import typer
 
 from pgbaton._extras import extra
+from pgbaton._text import printable_lines
 from pgbaton.cli._errors import listening, say
 from pgbaton.cli._io import Dsn, client_of
 from pgbaton.cli._stop import Stop
@@ -39,7 +41,9 @@ def metrics(
         if once:
             collector.read()  # an error of the database is the command's, not a metric
             registry.register(collector)
-            print(generate_latest(registry).decode(), end="")
+            text = generate_latest(registry).decode()
+            # Prometheus has no escapes for control characters, so a pipe gets the labels as is.
+            print(printable_lines(text) if sys.stdout.isatty() else text, end="")
             return
         registry.register(collector)
         with listening(host, port):

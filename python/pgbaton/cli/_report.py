@@ -14,9 +14,10 @@ from typing import Annotated, Any
 import psycopg
 import typer
 
+from pgbaton._text import printable_lines
 from pgbaton.cli._errors import say
 from pgbaton.cli._io import Dsn, client_of
-from pgbaton.cli._text import clean, duration
+from pgbaton.cli._text import duration
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted
 from pgbaton.models import LiveStat
@@ -230,4 +231,4 @@ def _cell(value: Any) -> str:
         return escape(duration(value))
     if isinstance(value, int):
         return f"{value:,}"
-    return escape(clean(str(value)))
+    return escape(printable_lines(str(value)))

@@ -10,11 +10,11 @@ import psycopg
 from rich.console import RenderableType
 from rich.text import Text
 
-from pgbaton._text import sentence
+from pgbaton._text import printable, sentence
 from pgbaton.cli._hints import hint_of
 from pgbaton.cli._listing import Column, Frame, Listing
 from pgbaton.cli._report import is_busy
-from pgbaton.cli._text import clean, duration, one_line, when
+from pgbaton.cli._text import duration, one_line, when
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted
 from pgbaton.models import BlockedKey, JobTotal, LiveStat, WorkerInfo
@@ -213,17 +213,17 @@ class Screen:
             Text(f"pgbaton top  {self._looked_at.astimezone():%H:%M:%S}", "bold"),
             [
                 self._queue_listing() if self._queues else Text("no queues"),
-                self._key_listing() if self._blocked else Text(no_keys),
+                self._key_listing() if self._blocked else Text(printable(no_keys)),
                 self._worker_listing() if self._workers else Text("no workers"),
             ],
-            [Text(said, "bold yellow"), Text(HELP, "dim")],
+            [Text(printable(said), "bold yellow"), Text(HELP, "dim")],
             height,
         )
 
     def _queue_listing(self) -> Listing:
         rows = [
             [
-                clean(row.queue) + (" (paused)" if row.is_paused else ""),
+                printable(row.queue) + (" (paused)" if row.is_paused else ""),
                 *map(
                     "{:,}".format,
                     (
@@ -247,7 +247,7 @@ class Screen:
     def _key_listing(self) -> Listing:
         rows = [
             [
-                *map(clean, (row.singleton_key, row.queue, str(row.job_id), row.state)),
+                *map(printable, (row.singleton_key, row.queue, str(row.job_id), row.state)),
                 when(row.blocked_since),
                 f"{row.waiting_count:,}",
                 when(row.next_run_at) or "not by itself",
@@ -261,7 +261,7 @@ class Screen:
     def _worker_listing(self) -> Listing:
         rows = [
             [
-                clean(row.worker_id),
+                printable(row.worker_id),
                 str(row.running_jobs),
                 "" if row.capacity is None else str(row.capacity),
                 "none" if row.silent_for is None else f"{duration(row.silent_for)} ago",

@@ -9,7 +9,7 @@ import sys
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from pgbaton._text import plain
+from pgbaton._text import plain, printable, printable_lines
 
 
 def _escaped(error: UnicodeError) -> tuple[str, int]:
@@ -22,18 +22,16 @@ def _escaped(error: UnicodeError) -> tuple[str, int]:
 def escape_on_stdout() -> None:
     """A terminal or file that lacks a letter (LC_ALL=C, Latin-1) gets its escape, not an error."""
     codecs.register_error("pgbaton.escape", _escaped)
-    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.errors == "strict":
+    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.errors in (
+        "strict",
+        "surrogateescape",
+    ):
         sys.stdout.reconfigure(errors="pgbaton.escape")
-
-
-def clean(value: str) -> str:
-    """Without control characters: what a job says must not steer the terminal."""
-    return "".join(c if c.isprintable() or c in "\n\t" else repr(c)[1:-1] for c in value)
 
 
 def one_line(value: str, width: int = 60) -> str:
     """The first words of a text."""
-    text = " ".join(clean(value).split())
+    text = " ".join(printable_lines(value).split())
     return text if len(text) <= width else text[: width - 1] + "…"
 
 
@@ -76,7 +74,7 @@ def shown(value: Any) -> str:
     if isinstance(value, timedelta):
         return duration(value)
     if isinstance(value, list) and all(isinstance(part, str) for part in value):
-        return clean(", ".join(value))
+        return printable(", ".join(value))
     if isinstance(value, str):
         return one_line(value)
     if isinstance(value, int):

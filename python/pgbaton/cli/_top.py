@@ -7,6 +7,7 @@ import select
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from importlib.util import find_spec
 from time import monotonic
 from typing import Annotated
 
@@ -31,7 +32,7 @@ def top(
         screen = Screen(client, every)
         client.live_stats()  # what is wrong from the start ends the command
         screen.refresh()
-        if once or not (sys.stdin.isatty() and sys.stdout.isatty()):
+        if once or not (sys.stdin.isatty() and sys.stdout.isatty() and find_spec("termios")):
             out(fits_columns=True).print(screen.render())
             return
         with keyboard() as descriptor, Live(screen=True, auto_refresh=False) as live:

@@ -8,10 +8,10 @@ import typer
 from rich.table import Table
 from rich.text import Text
 
+from pgbaton._text import printable
 from pgbaton.cli._errors import UNHEALTHY
 from pgbaton.cli._hints import in_commands
 from pgbaton.cli._io import AsJson, Dsn, MaybeQueue, client_of, out, print_json, print_rows
-from pgbaton.cli._text import clean
 from pgbaton.models import HealthCheck
 
 BLOCKED_JOBS = [
@@ -52,8 +52,8 @@ def health_table(checks: list[HealthCheck]) -> Table:
         style = STYLES.get(check.status, "")
         table.add_row(
             Text(check.status, style),
-            Text(clean(check.check_name)),
-            Text(clean(in_commands(check.detail))),
+            Text(printable(check.check_name)),
+            Text(printable(in_commands(check.detail))),
         )
     return table
 

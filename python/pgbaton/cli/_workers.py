@@ -20,11 +20,10 @@ import psycopg
 import typer
 
 from pgbaton._runtime.patience import is_tie, passes
-from pgbaton._text import sentence
+from pgbaton._text import printable, sentence
 from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
 from pgbaton.cli._io import AsJson, Dsn, client_of, print_answer, print_rows
 from pgbaton.cli._stop import Stop
-from pgbaton.cli._text import clean
 
 if TYPE_CHECKING:
     from pgbaton.worker import Worker
@@ -179,7 +178,7 @@ def _end_in_time(stop: Stop) -> None:
 def _say_why(error: psycopg.Error) -> None:
     is_away = passes(error) and not is_tie(error)
     what = "has no database" if is_away else "run_maintenance failed"
-    say(f"pgbaton: {what}: {clean(sentence(error))}")
+    say(f"pgbaton: {what}: {printable(sentence(error))}")
 
 
 def _say_what(done: dict[str, Any]) -> None:
@@ -188,6 +187,6 @@ def _say_what(done: dict[str, Any]) -> None:
 
 
 def _what(done: dict[str, Any]) -> str:
-    failed = [f"{name} failed ({clean(why)})" for name, why in done.get("failed", {}).items()]
+    failed = [f"{name} failed ({printable(why)})" for name, why in done.get("failed", {}).items()]
     did = [f"{name} {value}" for name, value in done.items() if value and name != "failed"]
     return ", ".join(did + failed) or "nothing to do"

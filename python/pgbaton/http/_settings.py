@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from pathlib import Path
 
-LOCK_DURATION = timedelta(seconds=30)
-BACKOFF_SCHEDULE = (timedelta(seconds=1), timedelta(seconds=5), timedelta(seconds=10))
+from pgbaton._dsn import resolve
+
 CLEANUP_INTERVAL = timedelta(seconds=60)
 MAX_BODY = 1 << 20
 ALONE = "anyone"
@@ -33,6 +33,18 @@ class Caller:
     name: str
     role: str | None = None
 
+    def __post_init__(self) -> None:
+        """Refuses names with which SET ROLE would select another role.
+
+        "none" means the login role, and a name is cut at a NUL or after 63 bytes.
+        """
+        role = self.role
+        if role is not None and (role in ("", "none") or "\0" in role or len(role.encode()) > 63):
+            raise SettingsError(
+                f"[{self.name}]: {role!r} cannot be the name of a database role."
+                " To revoke a token, remove its entry"
+            )
+
 
 @dataclass(frozen=True)
 class Settings:
@@ -52,7 +64,7 @@ class Settings:
         request_timeout (float): seconds after which a request must have arrived, head and body.
     """
 
-    dsn: str
+    dsn: str = field(repr=False)
     callers: dict[str, Caller] | None = None
     hosts: tuple[str, ...] = LOOPBACK
     cleanup_interval: timedelta = CLEANUP_INTERVAL
@@ -62,6 +74,9 @@ class Settings:
     refresh: float = 2
     request_timeout: float = 30
     anyone: Caller = field(default=Caller(ALONE), init=False)
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "dsn", resolve(self.dsn))
 
     def caller_of(self, token: str | bytes | None) -> Caller | None:
         """Who that is; None if nobody is known by it."""

@@ -1,0 +1,20 @@
+"""What a tokens file may contain."""
+
+import json
+
+import pytest
+
+from pgbaton.http import read_tokens
+from pgbaton.http._settings import Caller
+
+DIGEST = "a" * 64
+
+
+@pytest.mark.parametrize("role", ["none", "", "none\0x", "r" * 64])
+def test_a_name_that_would_select_another_role_is_refused(tmp_path, role):
+    file = tmp_path / "tokens.toml"
+    file.write_text(f'[former]\nsha256 = "{DIGEST}"\nrole = {json.dumps(role)}\n')
+    with pytest.raises(ValueError, match=r"former.*cannot be the name"):
+        read_tokens(file)
+    with pytest.raises(ValueError, match="cannot be the name"):
+        Caller("former", role)
