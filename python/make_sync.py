@@ -30,6 +30,7 @@ WORDS = {
     "asynccontextmanager": "contextmanager",
     "asyncio": "threading",
     "from asyncio import sleep": "from time import sleep",
+    "resolve_async": "resolve",
     "several tasks": "threads",
 }
 WORD = re.compile(rf"\b(?:{'|'.join(WORDS)})\b")

@@ -73,8 +73,6 @@ def test_a_lost_connection_is_opened_again_by_the_next_call(client: Client, dsn:
                     "select pg_terminate_backend(pid, 60000) from pg_stat_activity"
                     " where datname = current_database() and pid <> pg_backend_pid()"
                 )
-            with pytest.raises(psycopg.OperationalError):
-                await lost.version()
             await lost.enqueue_job("mail")
 
     client.close()

@@ -16,6 +16,7 @@ from zoneinfo import ZoneInfo
 import psycopg
 import pytest
 from invariants import empty
+from polling import poll
 from psycopg.abc import Buffer
 from psycopg.adapt import AdaptersMap, Loader
 from psycopg.conninfo import make_conninfo
@@ -98,9 +99,13 @@ def test_a_lost_connection_is_an_error_once_and_nothing_is_sent_twice(
 ) -> None:
     client.enqueue_job("mail")
     [pid] = others(conn)
-    assert conn.execute("select pg_terminate_backend(%s, 10000)", [pid]).fetchone() == (True,)
-    with pytest.raises(psycopg.OperationalError):
-        client.enqueue_job("mail")
+    with ThreadPoolExecutor() as pool, conn.transaction():
+        conn.execute("lock table pgbaton.job")
+        call = pool.submit(client.enqueue_job, "mail")
+        poll(lambda: conn.execute("select pg_blocking_pids(%s)", [pid]).fetchone()[0], 60, "a wait")
+        conn.execute("select pg_terminate_backend(%s, 10000)", [pid])
+        with pytest.raises(psycopg.OperationalError):
+            call.result(60)
     client.enqueue_job("mail")
     assert jobs_seen_by(conn) == 2
 

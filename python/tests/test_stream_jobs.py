@@ -12,6 +12,7 @@ from typing import Any
 import psycopg
 import pytest
 from invariants import empty
+from outages import outage
 
 from pgbaton import AsyncClient, ClaimedJob, Client, UnknownQueue
 from pgbaton._async.operator import OperatorCalls
@@ -607,11 +608,7 @@ def test_a_lost_connection_ends_the_stream_and_the_client_goes_on(
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
         consumer = consume()
         await until(lambda: has_sleeper(conn))
-        conn.execute(
-            "select pg_terminate_backend(pid, 60000) from pg_stat_activity"
-            " where datname = current_database() and application_name like 'pgbaton%'"
-        )
-        with pytest.raises(psycopg.OperationalError):
+        with outage(dsn), pytest.raises(psycopg.OperationalError):
             await consumer.task
         again = consume("again")
         with Client(dsn) as producer:

@@ -15,9 +15,10 @@ from psycopg.rows import tuple_row
 
 from pgbaton import _calls
 from pgbaton._arguments import Argument
-from pgbaton._async.connections import ForeignConnection
+from pgbaton._async.connections import ForeignConnection, was_dropped
 from pgbaton._calls import Required, Rows
 from pgbaton._codec import Encode, Encoder
+from pgbaton._connecting import Dsn, resolve_async
 from pgbaton.errors import IncompatibleServer, typed
 from pgbaton.models import R, read_rows
 
@@ -41,7 +42,7 @@ class OwnConnection:
     is: a higher level could only make it fail with 40001.
     """
 
-    def __init__(self, dsn: str) -> None:
+    def __init__(self, dsn: Dsn) -> None:
         self._dsn = dsn
         self._connection: psycopg.AsyncConnection[Any] | None = None
         self._lock = Lock()
@@ -72,10 +73,14 @@ class OwnConnection:
     async def _open(self) -> psycopg.AsyncConnection[Any]:
         self._enter_process()
         async with self._lock:
-            if self._connection is None or self._connection.closed:
+            if (
+                self._connection is None
+                or self._connection.closed
+                or await was_dropped(self._connection)
+            ):
                 # Prepared statements would not survive a PgBouncer that knows nothing of them.
                 self._connection = await psycopg.AsyncConnection.connect(
-                    self._dsn,
+                    await resolve_async(self._dsn),
                     autocommit=True,
                     prepare_threshold=None,
                     client_encoding="UTF8",
@@ -158,14 +163,18 @@ class Caller:
         if self._closed:
             raise psycopg.InterfaceError("the client is closed")
         self._enter_process()
-        async with self._pool.connection() as connection:
-            if not self._is_checked:
-                await _check_once(connection)
-                self._is_checked = True
-            arguments = {**required, **given}
-            if isinstance(connection, ForeignConnection):
-                return await connection.call(function, arguments, kind)
-            return await _execute(connection, function, arguments, self._jsonb_loader)
+        is_pooled = hasattr(self._pool, "getconn")  # other lenders may have just one connection
+        while True:
+            async with self._pool.connection() as connection:
+                if is_pooled and await was_dropped(connection):
+                    continue  # the pool discards it
+                if not self._is_checked:
+                    await _check_once(connection)
+                    self._is_checked = True
+                arguments = {**required, **given}
+                if isinstance(connection, ForeignConnection):
+                    return await connection.call(function, arguments, kind)
+                return await _execute(connection, function, arguments, self._jsonb_loader)
 
     def _enter_process(self) -> None:
         """Two processes must not talk over one connection."""

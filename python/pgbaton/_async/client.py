@@ -19,6 +19,7 @@ from pgbaton._async.queue import QueueCalls
 from pgbaton._async.streams import Streams  # async only
 from pgbaton._async.worker import WorkerCalls
 from pgbaton._codec import Encode
+from pgbaton._connecting import Dsn, is_dsn_function
 
 if TYPE_CHECKING:
     from pgbaton._foreign import AsyncForeign
@@ -39,9 +40,10 @@ class AsyncClient(
     Exactly one of the three says how:
 
     Args:
-        dsn (str): connection string or URL. The client keeps one connection in autocommit mode:
-            each call is a transaction of its own. It is opened by the first call. When it is
-            lost, the call that notices raises, and the next one connects again; no call is ever
+        dsn (str | Callable[[], str]): connection string or URL, or a function that returns one
+            for each new connection. The client keeps one connection in autocommit mode: each call
+            is a transaction of its own. It is opened by the first call, and replaced if the server
+            closed it while it was idle. A call during which it is lost raises; no call is ever
             sent twice.
         connection (psycopg.AsyncConnection): your own, or a connection or session of SQLAlchemy,
             or, where calls are awaited, a connection of asyncpg. Calls join your transaction; the
@@ -72,7 +74,7 @@ class AsyncClient(
 
     def __init__(
         self,
-        dsn: str | None = None,
+        dsn: Dsn | None = None,
         *,
         connection: psycopg.AsyncConnection[Any] | AsyncForeign | None = None,
         pool: AsyncPool | None = None,
@@ -81,7 +83,8 @@ class AsyncClient(
         if sum(way is not None for way in (dsn, connection, pool)) != 1:
             raise TypeError("AsyncClient takes exactly one of dsn, connection and pool")
         with argument("dsn"):
-            text(dsn)  # a connection in its place is refused
+            if not is_dsn_function(dsn):
+                text(dsn)  # type: ignore[arg-type]
         if pool is not None:
             _foreign.check_pool("AsyncClient", pool)
         self._own = OwnConnection(dsn) if dsn is not None else None

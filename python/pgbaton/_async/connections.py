@@ -11,6 +11,7 @@ import psycopg
 
 from pgbaton import _foreign
 from pgbaton._calls import Required, Rows
+from pgbaton._connecting import has_unexpected_input
 
 if TYPE_CHECKING:
     from pgbaton._foreign import AsyncForeign
@@ -83,8 +84,9 @@ class SqlAlchemyConnection(ForeignConnection):
 
     async def _connection(self) -> Any:
         """A session may have another one in its next transaction."""
-        is_session = _foreign.is_session(self._lender)
-        return await self._lender.connection() if is_session else self._lender
+        if not _foreign.is_session(self._lender):
+            return self._lender
+        return await self._lender.connection(bind_arguments=_foreign.bind_arguments(self._lender))
 
 
 class AsyncpgConnection(ForeignConnection):  # async only
@@ -100,6 +102,18 @@ class AsyncpgConnection(ForeignConnection):  # async only
         statement = _foreign.statement(function, tuple(given), True)  # async only
         rows = await self._lender.fetch(statement, *_foreign.texts(given))  # async only
         return [row[0] for row in rows]  # async only
+
+
+async def was_dropped(connection: object) -> bool:
+    """Whether the server closed it while it was idle. A healthy one costs no round trip."""
+    if not isinstance(connection, psycopg.AsyncConnection) or not has_unexpected_input(connection):
+        return False
+    try:
+        await connection.execute("")  # the input may be only a notification
+    except psycopg.Error:
+        if not connection.closed:
+            raise
+    return connection.closed
 
 
 def joined(

@@ -19,6 +19,7 @@ from pgbaton._async.caller import AsyncPool
 from pgbaton._async.worker import WorkerCalls
 from pgbaton._calls import Required, Rows
 from pgbaton._codec import Encode
+from pgbaton._connecting import Dsn
 from pgbaton._leases import Leases
 from pgbaton._listening.listener import Listener, watchful
 from pgbaton._listening.slumber import POLL, Slumber
@@ -61,12 +62,12 @@ CHECK = 1.0
 class Streams(WorkerCalls):
     """The streams of a client, and the ends of jobs that it hears of by its own calls."""
 
-    _dsn: str | None = None
+    _dsn: Dsn | None = None
 
     def __init__(self, pool: AsyncPool, encode: Encode | None = None) -> None:
         super().__init__(pool, encode)
         self._streams: set[JobStream] = set()
-        self._listeners: dict[str, Listener] = {}
+        self._listeners: dict[Dsn, Listener] = {}
 
     async def stream_jobs(
         self,
@@ -127,7 +128,7 @@ class Streams(WorkerCalls):
         """Other streams of the same assignee."""
         return [s for s in self._streams if s is not stream and s.worker_id == stream.worker_id]
 
-    def _listener(self, dsn: str | None) -> Listener | None:
+    def _listener(self, dsn: Dsn | None) -> Listener | None:
         self._enter_process()
         dsn = dsn or self._dsn
         if dsn is None:

@@ -6,13 +6,14 @@ import asyncio
 import logging
 import random
 import uuid
-from typing import Any, LiteralString
+from typing import Any, LiteralString, overload
 
 import psycopg
 from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
-from pgbaton._listening.waiting import break_off, happens
+from pgbaton._connecting import Dsn, resolve, resolve_async
+from pgbaton._listening.waiting import break_off, deadline, happens
 
 log = logging.getLogger("pgbaton.worker")
 
@@ -27,11 +28,20 @@ KEEPALIVE = {
 QUIET = 60.0
 """Seconds without a notification after which a listener proves that it hears."""
 ANSWER = 10.0
-"""Seconds that its own notification may take."""
+"""Seconds that a statement, or its own notification, may take."""
+PROXY_DELAY = 1.0
+"""Seconds in which a proxy that passes notifications on is expected to do so."""
 
 
-def watchful(dsn: str) -> str:
+@overload
+def watchful(dsn: str) -> str: ...
+@overload
+def watchful(dsn: Dsn) -> Dsn: ...
+def watchful(dsn: Dsn) -> Dsn:
     """The DSN with settings that notice a dead connection, where it has none of its own."""
+    if not isinstance(dsn, str):
+        return lambda: watchful(resolve(dsn))
+    dsn = resolve(dsn)
     given = conninfo_to_dict(dsn)
     return make_conninfo(dsn, **{name: v for name, v in KEEPALIVE.items() if name not in given})
 
@@ -42,10 +52,13 @@ class Listener:
     When the connection is lost, all events are set, it connects again, and all are set once more:
     who sleeps looks for work instead of trusting that nothing was missed. When nothing came for a
     while it sends itself a notification. Who does not hear that (the other end is gone, or a pooler
-    has given the connection to somebody else) is replaced.
+    has given the connection to somebody else) is replaced. Behind a transaction pooler it stays
+    down.
     """
 
-    def __init__(self, dsn: str) -> None:
+    def __init__(self, dsn: Dsn) -> None:
+        self.is_pooled = False
+        self._is_checked = False
         self._dsn = dsn
         self._events: dict[str, set[asyncio.Event]] = {}
         self._connection: psycopg.AsyncConnection[Any] | None = None
@@ -58,7 +71,7 @@ class Listener:
         """Listens from when this returns on."""
         is_new = channel not in self._events
         self._events.setdefault(channel, set()).add(event)
-        if is_new or not self.is_up:
+        if not self.is_pooled and (is_new or not self.is_up):
             await self._say("listen {}", channel)
 
     async def unlisten(self, channel: str, event: asyncio.Event) -> None:
@@ -100,23 +113,50 @@ class Listener:
             finally:
                 self._reader = asyncio.create_task(self._read())
 
-    async def _connect(self) -> psycopg.AsyncConnection[Any]:
-        connection = await psycopg.AsyncConnection.connect(
-            self._dsn,
+    async def _open(self) -> psycopg.AsyncConnection[Any]:
+        return await psycopg.AsyncConnection.connect(
+            await resolve_async(self._dsn),
             autocommit=True,
             prepare_threshold=None,
             fallback_application_name="pgbaton listener",
         )
+
+    async def _connect(self) -> None:
+        connection = await self._open()
         # What arrives while it does something else than to listen.
         connection.add_notify_handler(lambda n: self._hear_of(n.channel, n.payload))
         try:
+            if not self._is_checked:
+                await self._detect_pooler(connection)
+            if self.is_pooled:
+                await connection.close()
+                return
             for channel in list(self._events):
                 await execute(connection, "listen {}", channel)
         except BaseException:  # one that does not hear all would not be noticed
             await connection.close()
             raise
         self._connection = connection
-        return connection
+
+    async def _detect_pooler(self, connection: psycopg.AsyncConnection[Any]) -> None:
+        """Any pooler invents the backend's pid; only one in session mode passes notifications."""
+        with deadline(connection, ANSWER):
+            cursor = await connection.execute("select pg_backend_pid()")
+        if await cursor.fetchone() != (connection.info.backend_pid,):
+            channel = f"pgbaton_{self._proof}"
+            await execute(connection, "listen {}", channel)
+            async with await self._open() as sender:
+                await execute(sender, "notify {}", channel)
+            is_heard = await self._hears(connection, PROXY_DELAY)
+            await execute(connection, "unlisten {}", channel)
+            self.is_pooled = not is_heard
+        self._is_checked = True
+        if self.is_pooled:
+            log.warning(
+                "notifications do not pass this connection pooler: polling every second;"
+                " a direct listen_dsn avoids the delay",
+                extra={"pgbaton_event": "pooler"},
+            )
 
     async def _hang_up(self) -> None:
         """A connection that does not hear all would seem to be up."""
@@ -131,12 +171,13 @@ class Listener:
 
     async def _read(self) -> None:
         delay = 0.1
-        while True:
+        while not self.is_pooled:
             try:
                 connection = self._connection
                 if connection is None or connection.closed:
-                    connection = await self._connect()
+                    await self._connect()
                     self._wake_all()
+                    continue
                 delay = 0.1
                 await self._hear(connection)
             except psycopg.Error as error:  # a standby's is no OperationalError
@@ -173,13 +214,10 @@ class Listener:
         if channel is None:
             return
         self._has_proof.clear()
-        try:
-            async with asyncio.timeout(ANSWER):
-                await connection.execute("select pg_notify(%s, %s)", [channel, self._proof])
-                while not self._has_proof.is_set():
-                    await self._hears(connection, ANSWER)
-        except TimeoutError:
-            raise psycopg.OperationalError("it hears nothing") from None
+        with deadline(connection, ANSWER):
+            await connection.execute("select pg_notify(%s, %s)", [channel, self._proof])
+            while not self._has_proof.is_set():
+                await self._hears(connection, ANSWER)
 
     def _hear_of(self, channel: str, payload: str) -> None:
         if payload == self._proof:
@@ -200,4 +238,5 @@ class Listener:
 async def execute(
     connection: psycopg.AsyncConnection[Any], statement: LiteralString, channel: str
 ) -> None:
-    await connection.execute(sql.SQL(statement).format(sql.Identifier(channel)))
+    with deadline(connection, ANSWER):
+        await connection.execute(sql.SQL(statement).format(sql.Identifier(channel)))

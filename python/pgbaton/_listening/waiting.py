@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import socket
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import Any
 
 import psycopg
@@ -21,11 +21,21 @@ async def happens(event: asyncio.Event, seconds: float) -> bool:
     return True
 
 
+@contextmanager
+def deadline(connection: psycopg.AsyncConnection[Any], seconds: float) -> Iterator[None]:
+    """Breaks the connection off after that time. Cancelling a query would wait for the server."""
+    timer = asyncio.get_running_loop().call_later(seconds, break_off, connection)
+    try:
+        yield
+    finally:
+        timer.cancel()
+
+
 def break_off(connection: psycopg.AsyncConnection[Any] | None) -> None:
     """Who waits for an answer of the server is told that there will be none."""
     if connection is not None:
         with (
             suppress(OSError, psycopg.Error),
-            socket.socket(fileno=os.dup(connection.fileno())) as door,
+            socket.socket(fileno=socket.dup(connection.fileno())) as door,
         ):
             door.shutdown(socket.SHUT_RDWR)

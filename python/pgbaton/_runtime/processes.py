@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import fcntl
 import multiprocessing
 import os
 import pickle
 import resource
 import signal
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import copy_context
+from functools import partial
 from multiprocessing import resource_tracker
 from multiprocessing.connection import Connection
-from threading import Lock
+from threading import Lock, Thread
 from typing import Any
 
 from pgbaton._runtime.outcomes import (
@@ -34,14 +36,17 @@ ENDING = (signal.SIGINT, signal.SIGTERM)
 
 
 class Child:
-    """A process that runs one job at a time."""
+    """A process that runs one job at a time, and leads the group of the programs it starts."""
 
     def __init__(self) -> None:
         self._pipe, theirs = CONTEXT.Pipe()
-        self._process = CONTEXT.Process(target=serve, args=(theirs,), daemon=True)
+        lifeline, self._lifeline = CONTEXT.Pipe(duplex=False)
+        self._is_killed = False
+        self._process = CONTEXT.Process(target=serve, args=(theirs, lifeline), daemon=True)
         with _born_deaf():
             self._process.start()
         theirs.close()
+        lifeline.close()
 
     def run(self, run: Run) -> Outcome:
         """Waits for the outcome; a process that ends without one failed the job."""
@@ -59,16 +64,27 @@ class Child:
             return Failed(f"the process of the handler {self._how_it_ended()}")
 
     def kill(self) -> None:
-        self._process.kill()
+        """The leader first: it may not have made its group yet."""
+        if not self._is_killed:
+            self._process.kill()
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(self.pid, signal.SIGKILL)
+            self._is_killed = True
+
+    @property
+    def pid(self) -> int:
+        assert self._process.pid is not None
+        return self._process.pid
 
     @property
     def is_alive(self) -> bool:
         return self._process.is_alive()
 
     def close(self) -> None:
-        self._process.kill()
+        self.kill()
         self._process.join()
         self._pipe.close()
+        self._lifeline.close()
 
     def _how_it_ended(self) -> str:
         code = self._process.exitcode or 0
@@ -169,13 +185,56 @@ class ReportingRun(Run):
             self._pipe.send(("outcome", packed(outcome)))
 
 
-def serve(pipe: Connection) -> None:
-    """What a process does: jobs, until the worker closes the pipe."""
+def _end_group_with_worker(lifeline: Connection) -> None:
+    """Nothing is written to the lifeline: it becomes readable when the worker is gone."""
+
+    def kill_when_readable(seconds: float | None) -> None:
+        if lifeline.poll(seconds):
+            os.killpg(os.getpid(), signal.SIGKILL)
+
+    os.setsid()
+    if hasattr(fcntl, "F_SETSIG"):  # Linux sends the signal itself, even if the GIL is held
+        fcntl.fcntl(lifeline, fcntl.F_SETOWN, -os.getpid())
+        fcntl.fcntl(lifeline, fcntl.F_SETSIG, signal.SIGKILL)
+        fcntl.fcntl(lifeline, fcntl.F_SETFL, os.O_ASYNC)
+        kill_when_readable(0)
+    else:
+        Thread(target=kill_when_readable, args=[None], daemon=True).start()
+
+
+def _prepare_for_programs(*pipes: Connection) -> None:
+    """What a handler starts inherits neither ignored signals nor the worker's pipes."""
+
+    def ignore(*_: object) -> None:
+        """Unlike SIG_IGN, a handler is reset by exec."""
+
+    def after_fork() -> None:
+        for number, default in zip(
+            ENDING, (signal.default_int_handler, signal.SIG_DFL), strict=True
+        ):
+            if signal.getsignal(number) is ignore:
+                signal.signal(number, default)
+        for pipe in pipes:
+            pipe.close()
+        unblock()
+
+    # Blocked across a fork, or a signal to the new process could still meet `ignore`.
+    block = partial(signal.pthread_sigmask, signal.SIG_BLOCK, ENDING)
+    unblock = partial(signal.pthread_sigmask, signal.SIG_UNBLOCK, ENDING)
     for number in ENDING:
-        signal.signal(number, signal.SIG_IGN)
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, ENDING)
-    # What a handler starts must not hold the pipe open after this process was killed.
-    os.set_inheritable(pipe.fileno(), False)
+        signal.signal(number, ignore)
+        signal.siginterrupt(number, False)
+    unblock()
+    for pipe in pipes:
+        os.set_inheritable(pipe.fileno(), False)
+    os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=after_fork)
+    multiprocessing.current_process().daemon = False  # a daemon may not use multiprocessing
+
+
+def serve(pipe: Connection, lifeline: Connection) -> None:
+    """What a process does: jobs, until the worker closes the pipe."""
+    _end_group_with_worker(lifeline)
+    _prepare_for_programs(pipe, lifeline)
     while True:
         try:
             sent = pipe.recv_bytes()

@@ -18,7 +18,8 @@ from pgbaton import _calls
 from pgbaton._arguments import Argument
 from pgbaton._calls import Required, Rows
 from pgbaton._codec import Encode, Encoder
-from pgbaton._sync.connections import ForeignConnection
+from pgbaton._connecting import Dsn, resolve
+from pgbaton._sync.connections import ForeignConnection, was_dropped
 from pgbaton.errors import IncompatibleServer, typed
 from pgbaton.models import R, read_rows
 
@@ -42,7 +43,7 @@ class OwnConnection:
     is: a higher level could only make it fail with 40001.
     """
 
-    def __init__(self, dsn: str) -> None:
+    def __init__(self, dsn: Dsn) -> None:
         self._dsn = dsn
         self._connection: psycopg.Connection[Any] | None = None
         self._lock = Lock()
@@ -73,10 +74,10 @@ class OwnConnection:
     def _open(self) -> psycopg.Connection[Any]:
         self._enter_process()
         with self._lock:
-            if self._connection is None or self._connection.closed:
+            if self._connection is None or self._connection.closed or was_dropped(self._connection):
                 # Prepared statements would not survive a PgBouncer that knows nothing of them.
                 self._connection = psycopg.Connection.connect(
-                    self._dsn,
+                    resolve(self._dsn),
                     autocommit=True,
                     prepare_threshold=None,
                     client_encoding="UTF8",
@@ -157,14 +158,18 @@ class Caller:
         if self._closed:
             raise psycopg.InterfaceError("the client is closed")
         self._enter_process()
-        with self._pool.connection() as connection:
-            if not self._is_checked:
-                _check_once(connection)
-                self._is_checked = True
-            arguments = {**required, **given}
-            if isinstance(connection, ForeignConnection):
-                return connection.call(function, arguments, kind)
-            return _execute(connection, function, arguments, self._jsonb_loader)
+        is_pooled = hasattr(self._pool, "getconn")  # other lenders may have just one connection
+        while True:
+            with self._pool.connection() as connection:
+                if is_pooled and was_dropped(connection):
+                    continue  # the pool discards it
+                if not self._is_checked:
+                    _check_once(connection)
+                    self._is_checked = True
+                arguments = {**required, **given}
+                if isinstance(connection, ForeignConnection):
+                    return connection.call(function, arguments, kind)
+                return _execute(connection, function, arguments, self._jsonb_loader)
 
     def _enter_process(self) -> None:
         """Two processes must not talk over one connection."""

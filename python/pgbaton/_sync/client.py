@@ -11,6 +11,7 @@ import psycopg
 from pgbaton import _foreign
 from pgbaton._arguments import argument, text
 from pgbaton._codec import Encode
+from pgbaton._connecting import Dsn, is_dsn_function
 from pgbaton._sync.caller import OwnConnection, Pool
 from pgbaton._sync.connections import joined
 from pgbaton._sync.monitor import MonitorCalls
@@ -37,9 +38,10 @@ class Client(
     Exactly one of the three says how:
 
     Args:
-        dsn (str): connection string or URL. The client keeps one connection in autocommit mode:
-            each call is a transaction of its own. It is opened by the first call. When it is
-            lost, the call that notices raises, and the next one connects again; no call is ever
+        dsn (str | Callable[[], str]): connection string or URL, or a function that returns one
+            for each new connection. The client keeps one connection in autocommit mode: each call
+            is a transaction of its own. It is opened by the first call, and replaced if the server
+            closed it while it was idle. A call during which it is lost raises; no call is ever
             sent twice.
         connection (psycopg.Connection): your own, or a connection or session of SQLAlchemy,
             or, where calls are awaited, a connection of asyncpg. Calls join your transaction; the
@@ -70,7 +72,7 @@ class Client(
 
     def __init__(
         self,
-        dsn: str | None = None,
+        dsn: Dsn | None = None,
         *,
         connection: psycopg.Connection[Any] | Foreign | None = None,
         pool: Pool | None = None,
@@ -79,7 +81,8 @@ class Client(
         if sum(way is not None for way in (dsn, connection, pool)) != 1:
             raise TypeError("Client takes exactly one of dsn, connection and pool")
         with argument("dsn"):
-            text(dsn)  # a connection in its place is refused
+            if not is_dsn_function(dsn):
+                text(dsn)  # type: ignore[arg-type]
         if pool is not None:
             _foreign.check_pool("Client", pool)
         self._own = OwnConnection(dsn) if dsn is not None else None

@@ -12,6 +12,7 @@ import psycopg
 
 from pgbaton import _foreign
 from pgbaton._calls import Required, Rows
+from pgbaton._connecting import has_unexpected_input
 
 if TYPE_CHECKING:
     from pgbaton._foreign import Foreign
@@ -84,8 +85,21 @@ class SqlAlchemyConnection(ForeignConnection):
 
     def _connection(self) -> Any:
         """A session may have another one in its next transaction."""
-        is_session = _foreign.is_session(self._lender)
-        return self._lender.connection() if is_session else self._lender
+        if not _foreign.is_session(self._lender):
+            return self._lender
+        return self._lender.connection(bind_arguments=_foreign.bind_arguments(self._lender))
+
+
+def was_dropped(connection: object) -> bool:
+    """Whether the server closed it while it was idle. A healthy one costs no round trip."""
+    if not isinstance(connection, psycopg.Connection) or not has_unexpected_input(connection):
+        return False
+    try:
+        connection.execute("")  # the input may be only a notification
+    except psycopg.Error:
+        if not connection.closed:
+            raise
+    return connection.closed
 
 
 def joined(

@@ -12,6 +12,7 @@ import psycopg
 import pytest
 import typer
 from commands import Command, fail_one
+from outages import outage
 
 from pgbaton import Client
 from pgbaton._json_text import read
@@ -184,11 +185,8 @@ def test_what_was_done_before_the_connection_was_lost(
         nonlocal steps
         steps += not (more.get("dry_run") or given[6])
         if steps == 2:
-            with psycopg.connect(dsn) as conn:
-                conn.execute(
-                    "select pg_terminate_backend(pid) from pg_stat_activity"
-                    " where datname = current_database() and pid <> pg_backend_pid()"
-                )
+            with outage(dsn):
+                return right(*given, **more)
         return right(*given, **more)
 
     monkeypatch.setattr(Client, "act_on_jobs", act)

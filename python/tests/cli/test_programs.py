@@ -15,8 +15,8 @@ from pathlib import Path
 from time import monotonic
 from typing import Any
 
-import psycopg
 import pytest
+from outages import outage
 
 from pgbaton import Client, JobState
 
@@ -131,30 +131,15 @@ def test_upkeep_goes_on_until_it_is_stopped(client: Client) -> None:
 def test_upkeep_goes_on_after_a_lost_connection(client: Client, dsn: str) -> None:
     client.create_queue("short", lease="1 microsecond", max_attempts=10)
     client.enqueue_job("short")
-    with program("maintain", "--every", "0.1") as upkeep, psycopg.connect(dsn) as conn:
-        conn.autocommit = True
+    with program("maintain", "--every", "0.1") as upkeep:
         assert upkeep.stdout is not None
         assert upkeep.stderr is not None
-        first_done = None
         for _ in range(3):
             client.claim_job_batch("gone", ["short"])
             while "recovered 1" not in upkeep.stdout.readline():
                 pass
-            first_done = first_done or conn.execute("select clock_timestamp()").fetchone()
-            while not ends_upkeep(conn, first_done):
-                pass
-            assert "has no database" in upkeep.stderr.readline()
-
-
-def ends_upkeep(conn: psycopg.Connection[Any], first_done: tuple[Any, ...] | None) -> bool:
-    """Ends the session that does it; that of the first call was closed, but may be there still."""
-    row = conn.execute(
-        "select count(pg_terminate_backend(pid, 60000)) from pg_stat_activity"
-        " where query like '%%run_maintenance%%' and pid <> pg_backend_pid()"
-        " and datname = current_database() and backend_start > %s",
-        first_done,
-    ).fetchone()
-    return row == (1,)
+            with outage(dsn):
+                assert "has no database" in upkeep.stderr.readline()
 
 
 def in_terminal(*arguments: str, answer: bytes | None = None) -> tuple[int, str]:

@@ -187,10 +187,10 @@ def test_a_transaction_keeps_its_connection(through: str) -> None:
         assert other.list_queues() == []
 
 
-@pytest.mark.parametrize("listens", [False, True], ids=["polling", "listening past it"])
-def test_the_worker_runtime_works_through_it(dsn: str, through: str, listens: bool) -> None:
+@pytest.mark.parametrize("way", ["polling", "listening past it", "default"])
+def test_the_worker_runtime_works_through_it(dsn: str, through: str, way: str, caplog) -> None:
     """All its calls share one server connection with the producer's."""
-    worker = Worker(through, listen=listens, listen_dsn=dsn)
+    worker = Worker(through, listen=way != "polling", listen_dsn=None if way == "default" else dsn)
     worker.handler("mail")(lambda job: job.payload)
     thread = threading.Thread(target=worker.run)
     with Client(through) as producer:
@@ -200,5 +200,8 @@ def test_the_worker_runtime_works_through_it(dsn: str, through: str, listens: bo
             job_id = producer.enqueue_job("mail", n)
             wait_until(lambda job_id=job_id: producer.get_job(job_id).finished_at, "the job")
             assert producer.get_job(job_id).result == n
+        if way == "default":
+            wait_until(lambda: "polling every second" in caplog.text, "the warning")
         worker.stop()
         thread.join()
+    assert caplog.text.count("polling every second") == (way == "default")

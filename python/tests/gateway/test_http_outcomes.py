@@ -139,11 +139,17 @@ def several_at_once(gateway: Served, conn: psycopg.Connection[Any], path: str) -
 def test_w04_over_http_the_connection_is_lost(
     gateway: Served, gateway_dsn: str, client: Client, path: str
 ) -> None:
-    """The request ends with 503, and may be sent again, though idle connections were lost too."""
+    """A request whose call is cut off ends with 503 and may be sent again."""
     with psycopg.connect(gateway_dsn, autocommit=True) as conn:
         connections = several_at_once(gateway, conn, path)
         asking = Asking(gateway, gateway_dsn, path).seen()
-        conn.execute("select pg_terminate_backend(pid) from unnest(%s) as c (pid)", [connections])
+        with conn.transaction():
+            conn.execute("lock table pgbaton.span")
+            blocked = "select from unnest(%s) as c (pid) where pg_blocking_pids(pid) <> '{}'"
+            until(lambda: conn.execute(blocked, [connections]).rowcount)
+            conn.execute(
+                "select pg_terminate_backend(pid, 60000) from unnest(%s) as c (pid)", [connections]
+            )
     assert asking.answered().status_code == 503
     client.cancel_jobs(job_ids=[int(asking.id)])
     for _ in range(5):

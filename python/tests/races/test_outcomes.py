@@ -9,6 +9,7 @@ from datetime import timedelta
 from time import monotonic
 
 import pytest
+from outages import outage
 from sessions import SECONDS, Session
 
 from pgbaton import AsyncClient, Client, JobState
@@ -122,11 +123,8 @@ def test_a_wait_whose_connection_is_lost_ends_with_an_error(
 
         thread = threading.Thread(target=wait)
         thread.start()
-        db.rows(
-            "select pg_terminate_backend(pid) from pg_stat_activity"
-            " where application_name = 'pgbaton'"
-        )
-        thread.join(SECONDS)
+        with outage(races_dsn):
+            thread.join(SECONDS)
         assert not thread.is_alive()
         assert len(failed) == 1
         assert client.wait_for_outcomes([job[0]], timedelta(0)) == [], "and can be called again"

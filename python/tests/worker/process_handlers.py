@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import multiprocessing
 import os
 import signal
 import subprocess
@@ -59,3 +60,21 @@ def work(job: RunningJob) -> Any:
     if what == "set":
         return {1, 2}
     return job.attempt
+
+
+def start_program(job):
+    with subprocess.Popen(["sleep", "100"]) as program:
+        job.report_progress(current_stage=f"{os.getpid()} {program.pid}")
+
+
+def signal_programs(job):
+    codes = []
+    for number, prepare in [(signal.SIGINT, None), (signal.SIGTERM, None), (signal.SIGTERM, int)]:
+        program = subprocess.Popen(["sleep", "10"], preexec_fn=prepare)
+        program.send_signal(number)
+        codes.append(program.wait())
+    forked = multiprocessing.get_context("fork").Process(target=threading.Event().wait, args=[10])
+    forked.start()
+    forked.terminate()
+    forked.join()
+    return [*codes, forked.exitcode]

@@ -13,6 +13,7 @@ from typing import Any
 
 import psycopg
 import pytest
+from outages import outage
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from workers import Proxy, Running, running, terminate_all, wait_for_state, wait_until
 
@@ -146,8 +147,9 @@ def test_a_worker_outlives_its_connections(
         wait_for_state(client, job_id, "active")
         client.close()
         conn.close()
-        terminate_all(dsn)
-        go_on.set()
+        with outage(dsn):
+            go_on.set()
+            wait_until(lambda: "has no database" in caplog.text)
         with Client(dsn) as again:
             wait_for_state(again, job_id, "completed")
             assert again.get_job(job_id).attempt == 1
