@@ -13,41 +13,32 @@ declare
     v_allowed constant integer[] := case
         when pgbaton._has_grants() then pgbaton._allowed_queues('work')
     end;
-    v_first_day date;
-    v_last_day date;
+    v_spans pgbaton.span[];
+    v_claim record;
 begin
     perform pgbaton._check_token(lease_token);
-    select min(s.day), max(s.day) into v_first_day, v_last_day
-    from pgbaton.span as s
-    where s.lease_token = claimed_jobs.lease_token;
+    v_spans := array(
+        select s from pgbaton.span as s
+        where s.lease_token = claimed_jobs.lease_token and (v_allowed is null or s.queue_id = any (v_allowed))
+    );
+    v_claim := pgbaton._in_claim_order(array(
+        select s::pgbaton.span from unnest(v_spans) as s
+        where s.state in ('active', 'cancelling') and (s.held_key is not null or not pgbaton._is_in_key_batch(s))
+    ));
+    if lease_token >= pgbaton._key_batch_tokens() then
+        v_claim := pgbaton._with_reserved(v_claim.spans, array(
+            select s::pgbaton.span from unnest(v_spans) as s where s.held_key is null and pgbaton._is_in_key_batch(s)
+        ));
+    end if;
+    v_spans := array(
+        select s::pgbaton.span from unnest(v_claim.spans) as s where (s.hi < first_id or s.lo > last_id) is not true
+    );
     return query
     select
-        j.id, q.name, l.job_type, l.tags, l.priority, j.singleton_key, s.attempt,
-        coalesce((j.options).max_attempts, q.max_attempts) + coalesce(s.extra_attempts, 0),
-        j.payload, j.created_at, s.run_at, s.claimed_at, s.lease_until, s.lease_token,
-        (j.options).headers
-    from (
-        -- By the token alone: with the state in the statement, all leases would be read, dead entries included.
-        select n.* from pgbaton.span as n where n.lease_token = claimed_jobs.lease_token offset 0
-    ) as s
-    -- Each by its id, as in claim_job_batch.
-    cross join lateral (
-        select n.job_type, n.tags, n.priority from pgbaton.lane as n where n.id = s.lane_id offset 0
-    ) as l
-    cross join lateral (
-        select n.name, n.max_attempts from pgbaton.queue as n where n.id = s.queue_id offset 0
-    ) as q
-    cross join lateral (
-        select k.id, k.options, k.payload, k.created_at, k.singleton_key
-        from pgbaton.job as k
-        where k.day = s.day and k.day >= v_first_day and k.day <= v_last_day and k.id between s.lo and s.hi
-        order by k.id
-        offset 0
-    ) as j
-    where s.state in ('active', 'cancelling')
-        and (v_allowed is null or s.queue_id = any (v_allowed))
-        and j.id >= coalesce(first_id, 0) and j.id <= coalesce(last_id, 9223372036854775807)
-    order by l.priority desc, s.position, j.id;
+        c.id, c.queue, c.job_type, c.tags, c.priority, c.singleton_key, c.attempt, c.max_attempts, c.payload,
+        c.created_at, c.run_at, c.claimed_at, c.lease_until, c.lease_token, c.headers
+    from pgbaton._leased_jobs(v_spans, v_claim.first_day, v_claim.last_day) as c
+    where (c.id < first_id or c.id > last_id) is not true;
 end;
 $$;
 comment on function pgbaton.claimed_jobs(bigint, bigint, bigint) is

@@ -14,6 +14,11 @@ declare
     end;
 begin
     perform pgbaton._check_token(lease_token);
+    if lease_token >= pgbaton._key_batch_tokens() and pgbaton._has_key_batches(lease_token) then
+        return pgbaton._count_jobs(pgbaton._complete(array(
+            select generate_series(s.lo, s.hi) from pgbaton.span as s where s.lease_token = complete_claim.lease_token
+        ), lease_token, null))::integer;
+    end if;
     loop
         begin
             v_spans := pgbaton._take_claim(lease_token, v_allowed);

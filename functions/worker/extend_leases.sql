@@ -12,11 +12,19 @@ as $$
 declare
     v_now timestamptz;
     v_spans pgbaton.span[];
+    v_locked pgbaton.span[];
+    v_ids bigint[] := job_ids;
 begin
     perform pgbaton._check_ids(job_ids);
     perform pgbaton._check_token(lease_token);
     perform pgbaton._check_duration('lease', lease, false);
-    v_spans := pgbaton._carve(job_ids, array['active', 'cancelling']::pgbaton.job_state[], true, lease_token);
+    if lease_token >= pgbaton._key_batch_tokens() and pgbaton._has_key_batches(lease_token) then
+        v_locked := pgbaton._lock_leased(job_ids, array[lease_token]);
+        v_ids := job_ids || array(
+            select s.lo from unnest(v_locked) as s where pgbaton._is_in_key_batch(s) and s.state <> 'waiting'
+        );
+    end if;
+    v_spans := pgbaton._carve(v_ids, array['active', 'cancelling']::pgbaton.job_state[], true, lease_token);
     v_now := pgbaton._now();  -- after what _carve may have waited for
     perform pgbaton._put(array(
         select row(
@@ -32,10 +40,11 @@ begin
             array(select distinct s.queue_id from unnest(v_spans) as s), pgbaton._after(v_now, lease)
         );
     end if;
-    return query select * from pgbaton._verdicts(job_ids, v_spans, lease_token, 'cancel_requested');
+    return query select * from pgbaton._renewal_verdicts(job_ids, v_spans, v_locked, lease_token);
 end;
 $$;
 comment on function pgbaton.extend_leases(bigint[], bigint, interval) is
 'Holds claimed jobs for another lease from now on (default: that of the queue). One verdict for each id in input order:
 ok, cancel_requested (extended; stop and acknowledge), lease_lost (also when the lease has ended and the job was taken
-back), invalid_state or not_found. Raises 2202E, 22004 or 22023.';
+back), invalid_state or not_found. Any job of a key batch extends the whole batch; its reserved jobs get the verdict
+paused while the key or queue is paused. Raises 2202E, 22004 or 22023.';

@@ -12,7 +12,9 @@ declare
     v_allowed constant integer[] := pgbaton._allowed_queues('work');
     v_parent_ids bigint[];
 begin
-    if v_span.lo is null or v_span.queue_id <> all (v_allowed) or v_span.state not in ('active', 'cancelling')
+    if v_span.lo is null or v_span.queue_id <> all (v_allowed)
+        or v_span.state not in ('active', 'cancelling')
+            and not pgbaton._is_reserved(v_span.state, v_span.lease_token, v_span.queue_id, v_span.singleton_key)
         or v_span.lease_token <> parent_outcomes.lease_token
     then
         perform pgbaton._refuse(job_id, 'parent_outcomes', true, lease_token);

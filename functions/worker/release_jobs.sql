@@ -16,17 +16,7 @@ begin
     perform pgbaton._check_token(lease_token);
     perform pgbaton._check_duration('run_in', run_in);
     v_spans := pgbaton._carve(job_ids, array['active']::pgbaton.job_state[], true, lease_token);
-    perform pgbaton._requeue(
-        array(
-            select row(
-                s.lo, s.hi, s.position, s.key_position, null, null, s.claimed_at, s.started_at, null, null, s.day,
-                s.queue_id, s.lane_id, s.state, s.attempt - 1, s.extra_attempts, s.slot, s.ready, s.singleton_key,
-                s.held_key, s.worker_id, s.policy
-            )::pgbaton.span
-            from unnest(v_spans) as s
-        ),
-        'retry', pgbaton._after(pgbaton._now(), coalesce(run_in, '0'))
-    );
+    perform pgbaton._release(v_spans, run_in);
     if error_message is not null then
         perform pgbaton._note_message(v_spans, error_message, false);
     end if;

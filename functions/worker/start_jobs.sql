@@ -10,9 +10,13 @@ as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_spans pgbaton.span[];
+    v_locked pgbaton.span[];
 begin
     perform pgbaton._check_ids(job_ids);
     perform pgbaton._check_token(lease_token);
+    if lease_token >= pgbaton._key_batch_tokens() and pgbaton._has_key_batches(lease_token) then
+        v_locked := pgbaton._lock_leased(job_ids, array[lease_token]);
+    end if;
     v_spans := pgbaton._carve(job_ids, array['active', 'cancelling']::pgbaton.job_state[], true, lease_token);
     v_spans := array(
         select row(
@@ -23,7 +27,7 @@ begin
         from unnest(v_spans) as s
     );
     perform pgbaton._put(v_spans);
-    return query select * from pgbaton._verdicts(job_ids, v_spans, lease_token, 'cancel_requested');
+    return query select * from pgbaton._renewal_verdicts(job_ids, v_spans, v_locked, lease_token);
 end;
 $$;
 comment on function pgbaton.start_jobs(bigint[], bigint) is

@@ -91,6 +91,13 @@ insert into call values
 ('acknowledge_cancellation', 'work', $$pgbaton.acknowledge_cancellation(<cancelling>, true, {cancelling})$$, 'PB002'),
 ('worker_heartbeat', 'work', $$pgbaton.worker_heartbeat('their worker')$$, '({})'),
 ('unregister_worker', 'work', $$pgbaton.unregister_worker('their worker')$$, '(false)'),
+('report_and_claim', 'work', $$(select verdict, state from pgbaton.report_and_claim(
+    jsonb_build_array(jsonb_build_object('job_id', <active>, 'lease_token', {active})), 'w',
+    jsonb_build_array(jsonb_build_object('queue', 'theirs'))
+) where kind <> 'next')$$, '(PB009,) (not_found,)'),
+('wait_for_subscriptions', 'work', $$(select wait from pgbaton.wait_for_subscriptions(
+    'w', jsonb_build_array(jsonb_build_object('queue', 'theirs'))
+))$$, '(00:00:30)'),
 ('take_lease_failures', 'work', $$pgbaton.take_lease_failures('{theirs}')$$, 'PB009'),
 ('mark_worker_unresponsive', 'work', $$pgbaton.mark_worker_unresponsive('their worker')$$, '(0)'),
 ('recover_stale_jobs', 'work', $$pgbaton.recover_stale_jobs('0')$$, '(0)'),

@@ -47,7 +47,8 @@ _NAMES_OF_TYPES = {
     "bigint[]": "job_ids order_nos",
     "boolean": "dry_run enabled force include_busy oldest_first once_a_minute paused"
     " retry_backoff retryable was_executing",
-    "integer": "batch_size capacity events_count extra_attempts fast_retries key_limit"
+    "integer": "key_batch_size "
+    "batch_size capacity events_count extra_attempts fast_retries key_limit"
     " key_rate_burst key_rate_count max_attempts max_lanes max_ranges max_rows max_running most"
     " priority progress rate_burst rate_count row_offset slow_retries",
     "integer[]": "priorities",
@@ -55,7 +56,7 @@ _NAMES_OF_TYPES = {
     " max_age max_wait rate_interval retention retry_delay retry_delay_max retry_in run_in"
     " slow_delay timeout ttl",
     "interval[]": "backoff_schedule",
-    "jsonb": "filter headers jobs keys_if_undelivered payload result until",
+    "jsonb": "outcomes subscriptions filter headers jobs keys_if_undelivered payload result until",
     "jsonb[]": "payloads results",
     "name": "role",
     "pgbaton.on_exhausted": "on_exhausted",

@@ -8,7 +8,9 @@ from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from functools import lru_cache
 from operator import itemgetter
-from typing import Any, TypeVar, get_args, get_type_hints
+from typing import Any, Literal, TypeVar, get_args, get_type_hints
+
+import psycopg
 
 from pgbaton.errors import IncompatibleServer
 
@@ -20,6 +22,7 @@ __all__ = [
     "ClaimedJob",
     "DeadJob",
     "EnqueueOutcome",
+    "Exchange",
     "FifoStat",
     "FoundJobs",
     "HealthCheck",
@@ -28,6 +31,7 @@ __all__ = [
     "JobDependency",
     "JobInfo",
     "JobOutcome",
+    "JobReport",
     "JobState",
     "JobStats",
     "JobTotal",
@@ -41,6 +45,7 @@ __all__ = [
     "QueueLimits",
     "QueuePolicy",
     "QueueStat",
+    "ReportedJob",
     "ScheduleInfo",
     "Sleep",
     "SubscriptionInfo",
@@ -183,7 +188,7 @@ class Verdict:
     """Place in the input, from 1."""
     job_id: int
     verdict: str
-    """`ok`, `lease_lost`, `cancel_requested`, `invalid_state` or `not_found`."""
+    """`ok`, `lease_lost`, `cancel_requested`, `paused`, `invalid_state` or `not_found`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,6 +199,54 @@ class NextJobs:
     """Leased now, as by `claim_job_batch`."""
     refused: list[Verdict]
     """Those that were not completed, in input order; all others were."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobReport:
+    """How an attempt ended, for `report_and_claim`."""
+
+    job_id: int
+    lease_token: int
+    outcome: Literal["completed", "failed", "released", "deferred", "cancelled"] = "completed"
+    """Released and deferred jobs lose no attempt; `cancelled` acknowledges a cancellation."""
+    result: Any = None
+    """Of a completed job."""
+    error_message: str | None = None
+    """Required for a failure."""
+    error_stack: str | None = None
+    retryable: bool = True
+    """False makes a failure permanent."""
+    run_in: timedelta | str | None = None
+    """The delay of a deferred job, or of a retry in place of the queue's."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReportedJob:
+    """What became of a `JobReport`."""
+
+    job_id: int
+    verdict: str
+    """`ok`, `lease_lost`, `invalid_state` or `not_found`."""
+    state: JobState | None
+    """The state afterwards; None if the job was not found."""
+
+
+@dataclass(frozen=True, slots=True)
+class Exchange:
+    """The answer of `report_and_claim`."""
+
+    reported: list[ReportedJob]
+    """One for each outcome, in order."""
+    jobs: list[ClaimedJob]
+    """Newly claimed, under one lease token."""
+    key_batches: list[list[ClaimedJob]]
+    """The same jobs, in groups that must run in order."""
+    exclusive: frozenset[int]
+    """Ids of the jobs whose key admits no other running job."""
+    wait: timedelta | None
+    """Time until the next claim is useful; None if no claim was asked for."""
+    errors: dict[str, psycopg.Error]
+    """Subscribed queues that do not exist or are not granted."""
 
 
 @dataclass(frozen=True, slots=True)

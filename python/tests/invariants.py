@@ -73,6 +73,8 @@ RULES: dict[str, LiteralString] = {
             when q.policy = 'fifo' and s.state <> 'waiting'
                 and (s.state <> 'failed' or q.on_exhausted = 'block') then s.singleton_key
         end
+        -- Cancelled while it was reserved in a key batch.
+        and not (s.state = 'cancelling' and s.lease_token >= pgbaton._key_batch_tokens())
         -- The next claim has those that failed let go of their keys.
         and not (s.state = 'failed' and exists (
             select from pgbaton.baton_release as r
@@ -152,11 +154,12 @@ RULES: dict[str, LiteralString] = {
         select s.lo, s.ready, s.run_at from pgbaton.span as s
         where s.state = 'failed' and (s.ready or s.run_at is not null)
     """,
-    "only a leased span has a token, or one that was recovered": """
+    "only a leased span has a token, or one that was recovered or reserved": """
         select s.lo, s.state, s.lease_token, s.lease_until from pgbaton.span as s
         where (s.state in ('active', 'cancelling')) <> (s.lease_until is not null)
             or (s.lease_until is not null and s.lease_token is null)
             or (s.lease_token is not null
+                and not (s.state = 'waiting' and s.lease_token >= pgbaton._key_batch_tokens())
                 and s.state not in ('active', 'cancelling', 'unknown_retry'))
     """,
 }

@@ -21,9 +21,11 @@ from pgbaton import (
     DEFAULT,
     AsyncClient,
     Client,
+    JobReport,
     JobSearch,
     JobState,
     NewJob,
+    ReportedJob,
     UnknownJob,
     Verdict,
     _assemble,
@@ -406,7 +408,13 @@ def work(client: Client) -> None:
     assert done.refused == [Verdict(1, 10**15, "not_found")]
     assert [(job.id, job.payload, job.attempt) for job in done.jobs] == [(more[1], {"n": 2}, 1)]
     assert client.get_job(more[0]).result == ["well"]
-    client.complete_job(more[1], None, done.jobs[0].lease_token)
+    report = JobReport(more[1], done.jobs[0].lease_token)
+    pairs = [("mail", "more"), ("gone", None)]
+    answer = client.report_and_claim([report], "worker", pairs, ["more"], 1, "1 minute", 2)
+    assert answer.reported == [ReportedJob(more[1], "ok", JobState.COMPLETED)]
+    assert (answer.jobs, answer.errors["gone"].sqlstate) == ([], "PB001")
+    assert answer.wait > timedelta(0)
+    assert client.wait_for_subscriptions("worker", pairs, ["more"], "1 s").wait > timedelta(0)
 
     assert client.fail_job(ids[3], "no", token, False, timedelta(0)) is JobState.FAILED
     assert (

@@ -18,6 +18,7 @@ FLOORS = [
     ["after", "retention"],
     ["replace", "staging"],
     ["upkeep"],
+    ["protocol"],
 ]
 FLOOR_OF = {room: floor for floor, rooms in enumerate(FLOORS) for room in rooms}
 NAME = re.compile(r"\bpgbaton\.(_\w+)")

@@ -464,6 +464,7 @@ ENDS_NO_RUNNING_JOB = {
     "take_lease_failures",
     "update_queue",
     "wait_for_jobs",
+    "wait_for_subscriptions",
     "why_not_running",
     "worker_heartbeat",
 }

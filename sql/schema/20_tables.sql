@@ -149,7 +149,8 @@ comment on column pgbaton.span.position is
 anew when a retry or a scheduled job becomes due and when a keyed job gets the baton.';
 comment on column pgbaton.span.key_position is
 'Place in its key, for ever; null without a key. Job lo + k stands at key_position + k.';
-comment on column pgbaton.span.lease_token is 'Token of the claim that holds it.';
+comment on column pgbaton.span.lease_token is
+'Token of the claim that holds it. On a waiting span: of the key batch that reserved it, see _is_reserved.';
 comment on column pgbaton.span.lease_until is 'End of that claim.';
 comment on column pgbaton.span.claimed_at is 'Last claim, kept afterwards.';
 comment on column pgbaton.span.started_at is 'First time a worker said that it runs.';

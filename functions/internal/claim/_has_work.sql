@@ -1,12 +1,13 @@
 create or replace function pgbaton._has_work(
-    queue_ids integer[], plain_ids integer[], job_types text[], tags text[], cohort bigint default null
+    queue_ids integer[], plain_ids integer[], job_types text[], tags text[], cohort bigint default null,
+    types_by_queue jsonb default null
 )
 returns boolean
 language plpgsql volatile
 as $$
 declare
     v_lanes constant pgbaton.lanes := pgbaton._lane_starts(
-        queue_ids, plain_ids, job_types, tags, pgbaton._unsettled_from()
+        queue_ids, plain_ids, job_types, tags, pgbaton._unsettled_from(), types_by_queue
     );
 begin
     if cohort is null then
@@ -22,5 +23,5 @@ begin
     );
 end;
 $$;
-comment on function pgbaton._has_work(integer[], integer[], text[], text[], bigint) is
+comment on function pgbaton._has_work(integer[], integer[], text[], text[], bigint, jsonb) is
 'Whether a lane that matches has a job that a worker holding this cohort may claim; see also _lane_starts.';

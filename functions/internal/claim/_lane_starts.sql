@@ -1,5 +1,6 @@
 create or replace function pgbaton._lane_starts(
-    queue_ids integer[], plain_ids integer[], job_types text[], tags text[], unsettled_from bigint
+    queue_ids integer[], plain_ids integer[], job_types text[], tags text[], unsettled_from bigint,
+    types_by_queue jsonb default null
 )
 returns pgbaton.lanes
 language plpgsql volatile
@@ -25,8 +26,7 @@ begin
             end as watermark
         from pgbaton.lane as l
         where l.queue_id = any (queue_ids)
-            and (job_types is null or l.job_type = any (job_types))
-            and l.tags @> _lane_starts.tags
+            and pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _lane_starts.tags)
         offset 0
     ) as f;
     if unsettled_from is null then  -- no rewind is to be read
@@ -42,6 +42,6 @@ begin
     return v_lanes;
 end;
 $$;
-comment on function pgbaton._lane_starts(integer[], integer[], text[], text[], bigint) is
+comment on function pgbaton._lane_starts(integer[], integer[], text[], text[], bigint, jsonb) is
 'Lanes of the queues that match, without heads: nobody has looked yet what is there. plain_ids: which of the queues are
 standard ones, in order. unsettled_from: as _unsettled_from has it.';

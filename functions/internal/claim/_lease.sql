@@ -6,10 +6,16 @@ returns pgbaton.span[]
 language plpgsql volatile
 as $$
 declare
-    v_spans pgbaton.span[];
+    v_spans pgbaton.span[] := '{}';
+    v_span pgbaton.span;
+    v_lease interval;
+    v_leased pgbaton.span[];
     v_merged pgbaton.span[];
 begin
-    if cardinality(lone_his) > 0 then
+    if cut.lo is null and cardinality(his || lone_his) = 1 then
+        delete from pgbaton.ready_span as s where s.hi = (his || lone_his)[1] returning s.* into cut;
+        his := null;
+    elsif cardinality(lone_his) > 0 then
         with taken as (
             delete from pgbaton.ready_span as s where s.hi = any (lone_his)
             returning s.lo, s.position, s.day, s.queue_id, s.lane_id
@@ -32,33 +38,25 @@ begin
             returning *
         )
         select array_agg(l::pgbaton.span) into v_merged from leased as l;
-        if cardinality(his) = 0 and cut.lo is null then
-            return v_merged;
-        end if;
     end if;
-    with taken as (
-        delete from pgbaton.ready_span as s where s.hi = any (his) returning s.*
-    ), leased as (
-        insert into pgbaton.leased_span (
-            lo, hi, position, lease_token, lease_until, claimed_at, started_at, run_at, day, queue_id, lane_id, state,
-            attempt, extra_attempts, ready, singleton_key, worker_id
-        )
-        select
-            s.lo, s.hi, s.position, _lease.lease_token,
-            pgbaton._after(
-                at, coalesce(_lease.lease, (select q.lease from pgbaton.queue as q where q.id = s.queue_id))
-            ),
-            at, s.started_at, s.run_at, s.day, s.queue_id, s.lane_id, 'active', s.attempt + 1, s.extra_attempts, false,
-            s.singleton_key, _lease.worker_id
-        from (
-            select t.* from taken as t
-            union all
-            select c.* from unnest(array[cut]) as c where c.lo is not null
-        ) as s
-        returning *
-    )
-    select array_agg(l::pgbaton.span) into v_spans from leased as l;
-    return v_merged || v_spans;
+    if cardinality(his) > 0 then
+        with taken as (delete from pgbaton.ready_span as s where s.hi = any (his) returning s.*)
+        select array_agg(t::pgbaton.span) into v_spans from taken as t;
+    end if;
+    foreach v_span in array case when cut.lo is null then v_spans else v_spans || cut end loop
+        if lease is null then
+            select q.lease into v_lease from pgbaton.queue as q where q.id = v_span.queue_id;
+        end if;
+        v_leased := array_append(v_leased, row(
+            v_span.lo, v_span.hi, v_span.position, null, lease_token, pgbaton._after(at, coalesce(lease, v_lease)), at,
+            v_span.started_at, v_span.run_at, null, v_span.day, v_span.queue_id, v_span.lane_id, 'active',
+            v_span.attempt + 1, v_span.extra_attempts, null, false, v_span.singleton_key, null, worker_id, null
+        )::pgbaton.span);
+    end loop;
+    if v_leased is not null then
+        insert into pgbaton.leased_span select s.* from unnest(v_leased) as s;
+    end if;
+    return v_merged || v_leased;
 end;
 $$;
 comment on function pgbaton._lease(bigint[], bigint[], pgbaton.span, text, bigint, timestamptz, interval) is

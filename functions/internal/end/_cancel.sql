@@ -3,6 +3,7 @@ returns void
 language plpgsql volatile
 as $$
 begin
+    spans := pgbaton._activate_reserved(spans);
     perform pgbaton._put(array(
         select row(
             s.lo, s.hi, s.position, s.key_position, s.lease_token, s.lease_until, s.claimed_at, s.started_at,
@@ -15,7 +16,7 @@ begin
     perform pgbaton._finish(
         array(
             select s::pgbaton.span from unnest(spans) as s
-            where s.state in ('waiting', 'pending') and s.claimed_at is null
+            where s.state in ('waiting', 'pending') and s.claimed_at is null and s.lease_token is null
         ),
         'unscheduled'
     );
@@ -23,7 +24,7 @@ begin
         array(
             select s::pgbaton.span from unnest(spans) as s
             where s.state in ('retry', 'unknown_retry')
-                or (s.state in ('waiting', 'pending') and s.claimed_at is not null)
+                or (s.state in ('waiting', 'pending') and num_nonnulls(s.claimed_at, s.lease_token) > 0)
         ),
         'stopped'
     );

@@ -10,12 +10,17 @@ begin
     if results is not null then
         perform pgbaton._check_results(results);
     end if;
-    v_spans := pgbaton._carve(
-        job_ids, array['active', 'cancelling', 'unknown_retry']::pgbaton.job_state[], true, lease_token,
-        is_one_by_one => cardinality(job_ids) = 1
-    );
+    if lease_token >= pgbaton._key_batch_tokens() and pgbaton._has_key_batches(lease_token) then
+        v_spans := pgbaton._advance_key_batches(job_ids, lease_token);
+    end if;
+    if v_spans is null or pgbaton._count_jobs(v_spans) < cardinality(job_ids) then
+        v_spans := v_spans || pgbaton._carve(
+            job_ids, array['active', 'cancelling', 'unknown_retry']::pgbaton.job_state[], true, lease_token,
+            is_one_by_one => cardinality(job_ids) = 1
+        );
+    end if;
     perform pgbaton._finish(v_spans, 'completed', wakes => wakes);
-    if (select coalesce(sum(s.hi - s.lo + 1), 0) from unnest(v_spans) as s) < cardinality(job_ids) then
+    if pgbaton._count_jobs(v_spans) < cardinality(job_ids) then
         v_spans := v_spans || pgbaton._complete_late(job_ids, lease_token);
     end if;
     if results is not null then

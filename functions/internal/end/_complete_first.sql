@@ -6,7 +6,8 @@ declare
     v_span pgbaton.span;
 begin
     -- Before anything is locked: a narrowed caller must not hold up jobs of other queues.
-    if pgbaton._has_grants() then
+    if pgbaton._has_grants() or lease_token >= pgbaton._key_batch_tokens() and pgbaton._has_key_batches(lease_token)
+    then
         return false;
     end if;
     -- By its id alone: with an index on the token, all spans of the claim would be read.

@@ -14,7 +14,8 @@ declare
     v_spans pgbaton.span[];
 begin
     -- Before anything is locked: a narrowed caller must not hold up jobs of other queues.
-    if pgbaton._has_grants() then
+    if pgbaton._has_grants() or lease_token >= pgbaton._key_batch_tokens() and pgbaton._has_key_batches(lease_token)
+    then
         return null;
     end if;
     -- By their ids: by token or state, all spans of the claim would be read. And through the primary key in its order,

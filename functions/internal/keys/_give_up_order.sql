@@ -38,6 +38,7 @@ begin
     )
     update only pgbaton.span as s
     set held_key = null, key_position = null, slot = null,
+        lease_token = case when s.state <> 'waiting' then s.lease_token end,
         state = case
             when s.state <> 'waiting' then s.state
             when s.claimed_at is null then 'pending'

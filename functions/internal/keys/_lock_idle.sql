@@ -11,6 +11,9 @@ begin
         where case action
             when 'skip' then (l.span).state = 'failed'
             when 'delete' then (l.span).state in ('failed', 'waiting', 'pending', 'retry', 'unknown_retry')
+                and not pgbaton._is_reserved(
+                    (l.span).state, (l.span).lease_token, (l.span).queue_id, (l.span).singleton_key
+                )
             else coalesce((l.span).state = 'failed', true)
         end
         order by i.ordinal

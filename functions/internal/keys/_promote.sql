@@ -11,6 +11,7 @@ declare
     v_promoted pgbaton.span[];
     v_los bigint[];  -- the spans of several jobs whose first one got it
     v_his bigint[];
+    v_tokens bigint[];
 begin
     with heads as materialized (
         select h.lo
@@ -37,14 +38,14 @@ begin
     ), locked as materialized (
         -- The head or none: a head that is locked leaves its key to a baton_release row.
         -- The state is looked at outside, or all waiting jobs would be read through span_waiting_idx.
-        select s.lo, s.hi, s.state from only pgbaton.span as s
+        select s.lo, s.hi, s.state, s.lease_token from only pgbaton.span as s
         where s.lo = any (array(select h.lo from heads as h))
         order by s.lo
         for update skip locked
     ), promoted as (
         update only pgbaton.span as s
         -- Not pending when it has run: a failed job that was retried after its key had gone on without it.
-        set hi = s.lo,
+        set hi = s.lo, lease_token = null,
             state = case when s.claimed_at is null then 'pending'::pgbaton.job_state else 'retry' end,
             ready = s.run_at is null or s.run_at <= v_now,
             held_key = s.singleton_key,
@@ -60,19 +61,21 @@ begin
     select
         (select coalesce(array_agg(p::pgbaton.span), '{}') from promoted as p),
         array_agg(l.lo) filter (where l.state = 'waiting' and l.hi > l.lo),
-        array_agg(l.hi) filter (where l.state = 'waiting' and l.hi > l.lo)
-    into v_promoted, v_los, v_his
+        array_agg(l.hi) filter (where l.state = 'waiting' and l.hi > l.lo),
+        array_agg(l.lease_token) filter (where l.state = 'waiting' and l.hi > l.lo)
+    into v_promoted, v_los, v_his, v_tokens
     from locked as l;
     if v_los is not null then
         -- Those behind it in its span wait on: the next seven in spans of one, so that not each of them splits a span.
         insert into pgbaton.span (
-            lo, hi, position, key_position, run_at, day, queue_id, lane_id, state, ready, singleton_key, policy
+            lo, hi, position, key_position, run_at, day, queue_id, lane_id, state, ready, singleton_key, policy,
+            lease_token
         )
         select
             n.lo, n.hi, p.key_position + (n.hi - p.lo), p.key_position + (n.lo - p.lo), p.run_at, p.day, p.queue_id,
-            p.lane_id, 'waiting', false, p.singleton_key, p.policy
+            p.lane_id, 'waiting', false, p.singleton_key, p.policy, r.lease_token
         from unnest(v_promoted) as p
-        inner join unnest(v_los, v_his) as r (lo, hi) on r.lo = p.lo
+        inner join unnest(v_los, v_his, v_tokens) as r (lo, hi, lease_token) on r.lo = p.lo
         cross join lateral (
             select g.lo, case when g.lo < p.lo + 8 then g.lo else r.hi end as hi
             from generate_series(p.lo + 1, least(p.lo + 8, r.hi)) as g (lo)

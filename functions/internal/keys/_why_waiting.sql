@@ -18,6 +18,11 @@ begin
             'the next claim passes it on once open producers have ended.',
             job.id, job.singleton_key
         );
+    elsif v_holder.lease_until is not null and v_holder.lease_token = (pgbaton._live_span(job.id)).lease_token then
+        return format(
+            'Job %s is in a key batch of worker "%s", behind job %s. Until the batch ends, it can only be cancelled.',
+            job.id, v_holder.worker_id, v_holder.lo
+        );
     end if;
     return format('Job %s waits behind job %s of its key "%s", which is %s%s.%s',
         job.id, v_holder.lo, job.singleton_key, v_holder.state,

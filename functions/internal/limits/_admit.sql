@@ -1,6 +1,6 @@
 create or replace function pgbaton._admit(
     queue_id integer, wanted bigint, before bigint, free pgbaton.permit[], most bigint,
-    inout permits pgbaton.permit[], out admitted bigint
+    inout permits pgbaton.permit[], out admitted bigint, kinds pgbaton.limit_kind[] default '{running,rate,burst}'
 )
 language plpgsql volatile
 as $$
@@ -29,7 +29,7 @@ begin
     end if;
     for v_limit in
         select l.* from pgbaton.queue_limit as l
-        where l.queue_id = _admit.queue_id and l.kind in ('running', 'rate', 'burst')
+        where l.queue_id = _admit.queue_id and l.kind = any (kinds)
         order by l.kind
     loop
         v_over := case when v_limit.last_no > v_limit.permits then pgbaton._used_beyond(v_limit) else 0 end;
@@ -65,7 +65,9 @@ begin
     end loop;
 end;
 $$;
-comment on function pgbaton._admit(integer, bigint, bigint, pgbaton.permit[], bigint, pgbaton.permit[]) is
+comment on function pgbaton._admit(
+    integer, bigint, bigint, pgbaton.permit[], bigint, pgbaton.permit[], pgbaton.limit_kind[]
+) is
 'How many more jobs of a queue may start, at most wanted, in a claim that has before of them already. Locks the permits
 that this takes, waiting for nobody, and adds them to permits, with what was used of each until now. free: those of each
 limit that _open_queues found when it looked for that many.';

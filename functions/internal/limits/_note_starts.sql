@@ -9,8 +9,11 @@ begin
         return;
     end if;
     with started as materialized (
-        select s.queue_id, s.singleton_key, l.size, l.refill, k.starts, k.ctid as old
-        from unnest(spans) as s
+        select s.queue_id, s.singleton_key, s.jobs, l.size, l.refill, k.starts, k.ctid as old
+        from (
+            select u.queue_id, u.singleton_key, sum(u.hi - u.lo + 1)::integer as jobs from unnest(spans) as u
+            group by u.queue_id, u.singleton_key
+        ) as s
         cross join lateral (
             select q.size, q.refill from pgbaton.queue_limit as q
             where q.queue_id = s.queue_id and q.kind = 'key_rate'
@@ -40,10 +43,10 @@ begin
                 select o.at from unnest(s.starts) as o (at)
                 where o.at <= _note_starts.at and pgbaton._after(o.at, s.refill) > _note_starts.at
                 order by o.at desc
-                limit s.size - 1
+                limit greatest(s.size - s.jobs, 0)
             ) as u
             order by u.at
-        ) || _note_starts.at
+        ) || array_fill(_note_starts.at, array[s.jobs])
     from started as s;
 end;
 $$;

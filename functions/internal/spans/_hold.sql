@@ -23,6 +23,11 @@ begin
         v_seen := pgbaton._live_span(job_id);
         exit when v_seen.lease_token is distinct from _hold.lease_token or v_seen.state = 'unknown_retry';
     end loop;
+    if v_span.state = 'waiting'
+        and not pgbaton._is_reserved(v_span.state, v_span.lease_token, v_span.queue_id, v_span.singleton_key)
+    then
+        return null;
+    end if;
     return v_span;
 end;
 $$;

@@ -9,7 +9,8 @@ begin
     -- By both ends: of ready_span the last one is indexed.
     where s.lo = any (array(select l.lo from unnest(v_spans) as l))
         and s.hi = any (array(select l.hi from unnest(v_spans) as l))
-        and (states is null or s.state = any (states))
+        and (states is null or s.state = any (states)
+            and not pgbaton._is_reserved(s.state, s.lease_token, s.queue_id, s.singleton_key))
     order by s.lo
     for update;
 end;

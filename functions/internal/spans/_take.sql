@@ -40,6 +40,8 @@ begin
         cross join lateral (
             select s.*, s.tableoid::regclass as home from pgbaton.span as s
             where s.lo = f.lo and s.hi = f.hi and s.state = any (states)
+                and ('active' = any (states)
+                    or not pgbaton._is_reserved(s.state, s.lease_token, s.queue_id, s.singleton_key))
                 and (allowed_queue_ids is null or s.queue_id = any (allowed_queue_ids))
                 and (not is_fenced or s.lease_token = _take.lease_token
                     or (_take.lease_token is null and (s.held_key is null or s.policy is not null)))

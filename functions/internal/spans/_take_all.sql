@@ -23,6 +23,8 @@ begin
                 and exists (
                     select from pgbaton.span as s
                     where pgbaton._covers(s.lo, s.hi, i.id) and s.state = any (states)
+                        and ('active' = any (states)
+                            or not pgbaton._is_reserved(s.state, s.lease_token, s.queue_id, s.singleton_key))
                         and (allowed_queue_ids is null or s.queue_id = any (allowed_queue_ids))
                         and (not is_fenced or s.lease_token = _take_all.lease_token
                             or (_take_all.lease_token is null and (s.held_key is null or s.policy is not null)))

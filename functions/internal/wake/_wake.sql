@@ -8,7 +8,10 @@ declare
     v_from constant bigint := pgbaton._sleepers_from();
     v_found record;
 begin
-    select array_agg(s.id) as ids, array_agg(s.channel) as channels into v_found
+    -- A worker of several queues may want this job type from another queue only, so it does not count as woken.
+    select array_agg(s.id) as ids, array_agg(s.channel) as channels,
+        count(*) filter (where cardinality(s.queue_ids) > 1) as unsure
+    into v_found
     from pgbaton.sleeper as s
     where s.id >= v_from and (at is null or s.asleep_until > at) and exists (
         select from pgbaton.lane as l
@@ -19,8 +22,8 @@ begin
         offset 0
     );
     if max_sleepers is not null then
-        v_found.ids := v_found.ids[1:max_sleepers];
-        v_found.channels := v_found.channels[1:max_sleepers];
+        v_found.ids := v_found.ids[1:max_sleepers + v_found.unsure];
+        v_found.channels := v_found.channels[1:max_sleepers + v_found.unsure];
     end if;
     perform pgbaton._notify(v_found.ids, v_found.channels);
 end;

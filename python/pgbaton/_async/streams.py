@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import logging
 import uuid
 from collections import deque
 from collections.abc import AsyncIterator, Iterable
-from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 from typing import Any
 
 import psycopg
 
-from pgbaton._arguments import Interval, several
+from pgbaton._arguments import Interval, several, word
 from pgbaton._async.caller import AsyncPool
 from pgbaton._async.worker import WorkerCalls
 from pgbaton._calls import Required, Rows
@@ -24,8 +24,7 @@ from pgbaton._leases import Leases
 from pgbaton._listening.listener import Listener, watchful
 from pgbaton._listening.slumber import POLL, Slumber
 from pgbaton._listening.waiting import happens
-from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
-from pgbaton.models import ClaimedJob, Sleep, UnreadableJson
+from pgbaton.models import ClaimedJob, JobReport, Sleep, UnreadableJson
 
 log = logging.getLogger("pgbaton.streams")
 
@@ -40,6 +39,7 @@ ENDS_JOBS = {
     "fail_jobs",
     "mark_job_unknown_stopped",
     "release_jobs",
+    "report_and_claim",
     "stop_job",
     "stop_job_with_retry",
 }
@@ -107,6 +107,8 @@ class Streams(WorkerCalls):
             UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: an argument is out of range.
         """
+        if worker_id is None or max_assigned_jobs == 0:  # the protocol would only report
+            await self.claim_job_batch(worker_id, batch_size=max_assigned_jobs)  # raises
         stream = JobStream(
             self,
             worker_id,
@@ -161,6 +163,11 @@ class Streams(WorkerCalls):
         if function in ENDS_OTHERS:
             for stream in self._streams:
                 stream.check()
+        elif function == "report_and_claim":
+            outcomes = json.loads(str(given["outcomes"] or "[]"), parse_int=str)
+            for outcome, (_, verdict, *_) in zip(outcomes, rows, strict=False):
+                for stream in self._streams if verdict == "ok" else ():
+                    stream.free([int(outcome["job_id"])], int(outcome["lease_token"]))
         elif function in ENDS_JOBS:
             ids, token = _ended(function, given, rows), given.get("lease_token")
             for stream in self._streams:
@@ -204,6 +211,11 @@ class JobStream:
         self.worker_id = worker_id
         self._client = client
         self._tags, self._queues, self._job_types = tags, queues, job_types
+        self._subscriptions = [
+            (queue, job_type)
+            for queue in ([None] if queues is None else map(word, queues))
+            for job_type in ([None] if job_types is None else map(word, job_types))
+        ]
         self._capacity, self._lease = capacity, lease
         # A sleeper has one filter, so streams of one assignee must be different sleepers.
         is_alone = not client._siblings(self)
@@ -260,11 +272,9 @@ class JobStream:
     async def _give_back(self, batch: list[ClaimedJob]) -> None:
         ids, token = [job.id for job in batch], batch[0].lease_token
         try:
-            verdicts = await self._client.release_jobs(ids, token, error_message=UNDELIVERED)
-            for verdict in verdicts:
-                if verdict.verdict == "invalid_state":  # cancelled meanwhile, unless it has ended
-                    with suppress(InvalidState, LeaseLost, UnknownJob):
-                        await self._client.acknowledge_cancellation(verdict.job_id, True, token)
+            await self._client.report_and_claim(
+                JobReport(id, token, "released", error_message=UNDELIVERED) for id in ids
+            )
         except psycopg.Error as error:
             log.warning("jobs %s come back when their lease ends, since: %s", ids, error)
 
@@ -301,14 +311,17 @@ class JobStream:
                 if not await self._sleep(CHECK):
                     self._is_check_due = True
                 continue
-            jobs = await self._claim(free)
-            if len(jobs) < free and not self._has_ended:
-                await self._sleep(await self._slumber.seconds() if self._slumber else POLL)
+            wait = await self._claim(free)
+            if wait and not self._has_ended:
+                seconds = min(wait.total_seconds(), POLL)
+                await self._sleep(await self._slumber.seconds() if self._slumber else seconds)
 
-    async def _claim(self, free: int) -> list[ClaimedJob]:
-        jobs = await self._client.claim_job_batch(
-            self.worker_id, self._queues, self._job_types, self._tags, free, self._lease
+    async def _claim(self, free: int) -> timedelta | None:
+        """Returns the time until the next claim is useful."""
+        answer = await self._client.report_and_claim(
+            None, self.worker_id, self._subscriptions, self._tags, free, self._lease
         )
+        jobs = answer.jobs
         if jobs:
             if self._slumber is not None:
                 self._slumber.found()
@@ -322,13 +335,16 @@ class JobStream:
                 await self._fail_unreadable(jobs)
             for sibling in self._client._siblings(self):
                 sibling.wake()  # the claim took its place among the sleepers away
-        return jobs
+        for error in answer.errors.values():
+            raise error
+        return answer.wait
 
     async def _fail_unreadable(self, jobs: list[ClaimedJob]) -> None:
         """Those whose payload nobody here can read; no attempt would change that."""
-        bad = {job.id: str(job.payload) for job in jobs if isinstance(job.payload, UnreadableJson)}
-        await self._client.fail_jobs(
-            list(bad), list(bad.values()), jobs[0].lease_token, retryable=False
+        await self._client.report_and_claim(
+            JobReport(job.id, job.lease_token, "failed", None, str(job.payload), retryable=False)
+            for job in jobs
+            if isinstance(job.payload, UnreadableJson)
         )
 
     def wake(self) -> None:

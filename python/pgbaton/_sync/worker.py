@@ -19,10 +19,20 @@ from pgbaton._arguments import (
     texts,
 )
 from pgbaton._calls import json_object
+from pgbaton._protocol import (
+    ExchangeRow,
+    NextJobRow,
+    Subscription,
+    exchange,
+    outcome_list,
+    subscription_list,
+)
 from pgbaton._sync.caller import Caller
 from pgbaton.models import (
     ClaimedJob,
+    Exchange,
     JobOutcome,
+    JobReport,
     JobState,
     NextJobs,
     Sleep,
@@ -261,7 +271,48 @@ class WorkerCalls(Caller):
             "lease": interval(lease),
             "results": result_values(self._encoder.results(results, job_ids)),
         }
-        return next_jobs(*self._call("complete_and_claim", required, optional))
+        return next_jobs(*self._call("complete_and_claim", required, optional, NextJobRow))
+
+    def report_and_claim(
+        self,
+        outcomes: Iterable[JobReport] | None = None,
+        worker_id: str | None = None,
+        subscriptions: Iterable[Subscription] | None = None,
+        tags: Iterable[str] | None = None,
+        batch_size: int | None = None,
+        lease: Interval | None = None,
+        key_batch_size: int | None = None,
+    ) -> Exchange:
+        """Stores the outcomes of jobs, claims the next ones, and says when to call again.
+
+        Args:
+            outcomes (Iterable[JobReport]): of any kinds, queues and claims; default [].
+            worker_id (str): name of the worker, 1 to 255 bytes; default none: nothing is claimed.
+            subscriptions (Iterable[Subscription]): pairs of queue and job type, where None matches
+                all; default all jobs.
+            tags (Iterable[str]): only jobs that carry all of them; default {}.
+            batch_size (int): jobs or key batches at most, 0 to 100000; default 10.
+            lease (timedelta): how long they are held; default the queue's.
+            key_batch_size (int): consecutive jobs of a FIFO key at most, 1 to 1000; default 1.
+
+        Returns:
+            Exchange: the state of each reported job, the new jobs, and the time to wait.
+
+        Raises:
+            psycopg.errors.InvalidParameterValue: an argument is out of range or an empty list.
+            psycopg.errors.NullValueNotAllowed: an outcome lacks a field that it needs.
+            PayloadTooLarge: a result is too large; then nothing is stored.
+        """
+        optional = {
+            "outcomes": outcome_list(outcomes, self._encoder.result),
+            "worker_id": text(worker_id),
+            "subscriptions": subscription_list(subscriptions),
+            "tags": texts(tags),
+            "batch_size": integer(batch_size),
+            "lease": interval(lease),
+            "key_batch_size": integer(key_batch_size),
+        }
+        return exchange(*self._call("report_and_claim", {}, optional, ExchangeRow))
 
     def complete_claim(self, lease_token: int) -> int:
         """Ends all jobs that a claim still holds as completed.
@@ -638,6 +689,37 @@ class WorkerCalls(Caller):
             {"worker_id": text(worker_id)},
             queues=texts(queues),
             job_types=texts(job_types),
+            tags=texts(tags),
+            max_wait=interval(max_wait),
+        )
+
+    def wait_for_subscriptions(
+        self,
+        worker_id: str,
+        subscriptions: Iterable[Subscription] | None = None,
+        tags: Iterable[str] | None = None,
+        max_wait: Interval | None = None,
+    ) -> Sleep:
+        """`wait_for_jobs` with the subscriptions of `report_and_claim`.
+
+        Args:
+            worker_id (str): name of the worker, 1 to 255 bytes.
+            subscriptions (Iterable[Subscription]): pairs of queue and job type, where None matches
+                all; default all jobs.
+            tags (Iterable[str]): only jobs that carry all of them; default {}.
+            max_wait (timedelta): the longest sleep; default 30 seconds.
+
+        Returns:
+            Sleep: the channel to listen on, and how long to sleep.
+
+        Raises:
+            psycopg.errors.InvalidParameterValue: an argument is out of range or an empty list.
+        """
+        return self._row(
+            Sleep,
+            "wait_for_subscriptions",
+            {"worker_id": text(worker_id)},
+            subscriptions=subscription_list(subscriptions),
             tags=texts(tags),
             max_wait=interval(max_wait),
         )

@@ -8,18 +8,16 @@ import os
 import socket
 from collections import Counter, deque
 from collections.abc import Iterator
-from contextlib import suppress
 from datetime import timedelta
 
 import psycopg
 
 from pgbaton._async.client import AsyncClient
-from pgbaton._leases import Leases, by_token
+from pgbaton._leases import Leases
 from pgbaton._listening.listener import Listener
 from pgbaton._listening.slumber import POLL, Slumber
 from pgbaton._listening.waiting import happens
-from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
-from pgbaton.models import ClaimedJob, Sleep
+from pgbaton.models import ClaimedJob, JobReport, Sleep
 
 log = logging.getLogger("pgbaton.http")
 
@@ -82,7 +80,6 @@ class Hub:
         self._leases = Leases(self._held, client.extend_leases, CHECK)
         self._cancelled: set[int] = set()
         self._beat_at = float("-inf")
-        """Claims in a row that brought nothing."""
         self._work = asyncio.Event()
         self._slumber = Slumber(listener, self._work, self._lie_down)
         self._loop = asyncio.get_running_loop()
@@ -163,9 +160,9 @@ class Hub:
                 await self._give_back()
                 await self._extend()
                 await self._send_heartbeat()
-                jobs = await self._claim()
+                has_more = await self._claim()
                 delay = 0.1
-                if not jobs and not self._left:
+                if not has_more and not self._left:
                     await self._sleep()
             except psycopg.OperationalError as error:
                 log.warning("streams of %s wait: %s", self.queue, error)
@@ -188,18 +185,21 @@ class Hub:
             self.close(stream)
         self._left.clear()
 
-    async def _claim(self) -> list[ClaimedJob]:
+    async def _claim(self) -> bool:
+        """Returns whether more is claimable now."""
         free = sum(stream.free for stream in self.streams)
         if free == 0:
-            return []
-        jobs = await self._client.claim_job_batch(
-            self.worker_id, [self.queue], batch_size=min(free, MOST_CLAIMED)
+            return False
+        answer = await self._client.report_and_claim(
+            None, self.worker_id, [(self.queue, None)], batch_size=min(free, MOST_CLAIMED)
         )
-        if jobs:
+        if answer.errors:
+            raise answer.errors[self.queue]
+        if answer.jobs:
             self._slumber.found()
-            self._leases.begin(jobs)
-            self._deal(jobs)
-        return jobs
+            self._leases.begin(answer.jobs)
+            self._deal(answer.jobs)
+        return not answer.wait
 
     def _deal(self, jobs: list[ClaimedJob]) -> None:
         """One after the other, so that each stream with room gets some."""
@@ -218,21 +218,10 @@ class Hub:
             self.streams[stream] = self.streams.pop(stream)
 
     async def _give_back(self) -> None:
-        left, self._left = self._left, []
-        try:
-            for token, jobs in by_token(left).items():
-                for verdict in await self._client.release_jobs([job.id for job in jobs], token):
-                    if verdict.verdict == "invalid_state":  # cancelled, or ended
-                        await self._acknowledge_cancellation(verdict.job_id, token)
-        except psycopg.OperationalError:
-            self._left += left
-            raise
-
-    async def _acknowledge_cancellation(self, job_id: int, token: int) -> None:
-        # Its consumer may have ended it before the stream ended.
-        with suppress(InvalidState, LeaseLost, UnknownJob):
-            await self._client.acknowledge_cancellation(job_id, True, token)
-        self._cancelled.discard(job_id)
+        if left := [JobReport(job.id, job.lease_token, "released") for job in self._left]:
+            await self._client.report_and_claim(left)
+            del self._left[: len(left)]
+            self._cancelled -= {report.job_id for report in left}
 
     async def _extend(self) -> None:
         """Extends the leases of which it is time, and notices what others have ended."""

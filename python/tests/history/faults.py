@@ -426,7 +426,7 @@ FAULTS = [
     Fault(
         "a start of a key forgets those before",
         "_note_starts",
-        (("limit s.size - 1", "limit 0"),),
+        (("limit greatest(s.size - s.jobs, 0)", "limit 0"),),
         "a_rate_of_a_key_counts_its_starts",
     ),
     Fault(

@@ -195,6 +195,16 @@ RECIPES: dict[str, dict[str, str]] = {
         "refused": "select id, singleton_key from pgbaton.complete_and_claim(array[%(dead)s],"
         " %(token)s, %(worker)s, array[%(queue)s, %(beside)s])",
     },
+    "report_and_claim": {
+        "": "select id, singleton_key from pgbaton.report_and_claim("
+        "jsonb_build_array(jsonb_build_object('job_id', %(run)s, 'lease_token', %(token)s"
+        ")), %(worker)s, jsonb_build_array(jsonb_build_object('queue', %(queue)s::text)),"
+        " batch_size => 1, key_batch_size => 3) where id is not null",
+        "failed": "select state from pgbaton.report_and_claim("
+        "jsonb_build_array(jsonb_build_object('job_id', %(run)s, 'lease_token', %(token)s"
+        ", 'outcome', 'failed', 'error_message', 'no')))",
+    },
+    "wait_for_subscriptions": {"": "select pgbaton.wait_for_subscriptions(%(worker)s)"},
     "complete_claim": {"": "select pgbaton.complete_claim(%(token)s)"},
     "fail_job": {
         "retry": "select pgbaton.fail_job(%(run)s, 'no', %(token)s)",

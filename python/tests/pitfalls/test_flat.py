@@ -77,6 +77,17 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         [batch(10, KEYS), complete_and_claim(10)],
         10,
     ),
+    "key batches": (
+        FIFO,
+        [
+            batch(10, "array_fill('k' || n, array[10])"),
+            "select array_agg(id), max(lease_token) into v_ids, v_token"
+            " from pgbaton.report_and_claim('[]', 'w', batch_size => 1, key_batch_size => 10)"
+            " where kind = 'claimed'; assert cardinality(v_ids) = 10",
+            COMPLETE_ALL,
+        ],
+        10,
+    ),
     "claims of a hundred": (STANDARD, [batch(100), claim(100), COMPLETE_ALL], 100),
     "one by one": (STANDARD, [PLAIN, claim(), COMPLETE], 1),
     "one by one, a backlog": (
@@ -402,6 +413,7 @@ NOT_COUNTED = {
     "subscribe": "a setting",
     "unsubscribe": "a setting",
     "unregister_worker": "once in the life of a worker",
+    "wait_for_subscriptions": "wait_for_jobs with another filter",
     "take_lease_failures": "once a minute",
 }
 QUICK = (

@@ -211,6 +211,16 @@ FUNCTIONS = {
         " batch_size => 20)",
         "select 20 + count(*) from pgbaton.lane",
     ),
+    "report_and_claim": Call(
+        "select * from pgbaton.report_and_claim(jsonb_build_array("
+        "jsonb_build_object('job_id', <active>, 'lease_token', <token>),"
+        " jsonb_build_object('job_id', <active> + 2, 'lease_token', <token>, 'outcome', 'released')"
+        """), 'w', '[{"queue": "f"}, {"queue": "s"}]', batch_size => 20, key_batch_size => 5)""",
+        "select 100 + count(*) from pgbaton.lane",
+    ),
+    "wait_for_subscriptions": Call(
+        """select * from pgbaton.wait_for_subscriptions('w9', '[{"queue": "empty"}]')""", 20
+    ),
     "complete_claim": Call("select * from pgbaton.complete_claim(<token>)"),
     "complete_job": Call("select * from pgbaton.complete_job(<active>, '1', <token>)"),
     "complete_jobs": Call(

@@ -174,6 +174,12 @@ WORKING: dict[str, Callable[[Stranger], None]] = {
     ),
     "unregister_worker": simply("select pgbaton.unregister_worker(%(worker)s)"),
     "take_lease_failures": simply("select from pgbaton.take_lease_failures()"),
+    "report_and_claim": simply(
+        "select from pgbaton.report_and_claim("
+        "jsonb_build_array(jsonb_build_object('job_id', %(job)s, 'lease_token', %(token)s"
+        ")), %(worker)s, key_batch_size => 3)"
+    ),
+    "wait_for_subscriptions": simply("select from pgbaton.wait_for_subscriptions(%(worker)s)"),
     "wait_for_jobs": simply("select from pgbaton.wait_for_jobs(%(worker)s, '{q}')"),
     "worker_heartbeat": simply("select pgbaton.worker_heartbeat(%(worker)s)"),
 }

@@ -29,7 +29,7 @@ NEVER = {
         subscribe unsubscribe create_schedule drop_schedule pause_schedule kv_delete start_jobs
         report_progress extend_leases worker_heartbeat spark_begin spark_stage spark_abort spark_gc
         note_enqueue_counts claim_job_batch wait_for_jobs cleanup_expired_jobs two_phase_backoff
-        take_lease_failures
+        take_lease_failures wait_for_subscriptions
         why_not_running unregister_worker parent_outcomes blocked_jobs job_dependencies""",
     "the trigger of the view enqueue_inbox, which is tried": "enqueue_inbox_rows",
     "what it makes due or takes back, a sleeper's own look does as well: by the clock, below":
@@ -165,6 +165,8 @@ WAYS = {
         Way("spark_commit('run', array[%(attempt)s::uuid], 1)", Scene.stage),
         Way("complete_job(%(job)s, lease_token => %(token)s)", TWO, BATON),
         Way("complete_jobs(array[%(job)s], %(token)s)", TWO, BATON),
+        Way("report_and_claim(jsonb_build_array("
+            "jsonb_build_object('job_id', %(job)s, 'lease_token', %(token)s)))", TWO, BATON),
         Way("complete_claim(%(token)s)", TWO, BATON),
         # It claims jobs of a type that there is none of, so that what it passes on is for others.
         Way("complete_and_claim(array[%(job)s], %(token)s, 'other', job_types => '{none}')",

@@ -21,6 +21,9 @@ CALLS = {
     "complete_jobs": "select verdict from pgbaton.complete_jobs(array[%(job)s], %(token)s)",
     "complete_and_claim": "select verdict, queue from pgbaton.complete_and_claim("
     "array[%(job)s], %(token)s, 'mine')",
+    "report_and_claim": "select verdict, state, queue from pgbaton.report_and_claim("
+    "jsonb_build_array(jsonb_build_object('job_id', %(job)s, 'lease_token', %(token)s"
+    ")), 'mine', key_batch_size => 3) where kind <> 'next'",
     "complete_claim": "select pgbaton.complete_claim(%(token)s)",
     "claimed_jobs": "select id from pgbaton.claimed_jobs(%(token)s)",
     "start_jobs": "select verdict from pgbaton.start_jobs(array[%(job)s], %(token)s)",

@@ -1,0 +1,13 @@
+create or replace function pgbaton._count_jobs(spans pgbaton.span[])
+returns bigint
+language plpgsql immutable
+as $$
+begin
+    if cardinality(spans) = 1 then
+        return spans[1].hi - spans[1].lo + 1;
+    end if;
+    return (select coalesce(sum(s.hi - s.lo + 1), 0) from unnest(spans) as s);
+end;
+$$;
+comment on function pgbaton._count_jobs(pgbaton.span[]) is
+'The number of jobs in these spans.';

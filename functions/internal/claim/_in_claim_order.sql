@@ -1,0 +1,22 @@
+create or replace function pgbaton._in_claim_order(
+    inout spans pgbaton.span[], out first_day date, out last_day date, out jobs bigint
+)
+language plpgsql stable
+as $$
+begin
+    if cardinality(spans) = 1 then
+        first_day := spans[1].day;
+        last_day := first_day;
+        jobs := spans[1].hi - spans[1].lo + 1;
+        return;
+    end if;
+    select
+        array_agg(s::pgbaton.span order by (
+            select l.priority from pgbaton.lane as l where l.id = s.lane_id
+        ) desc, s.position), min(s.day), max(s.day), sum(s.hi - s.lo + 1)
+    into spans, first_day, last_day, jobs
+    from unnest(spans) as s;
+end;
+$$;
+comment on function pgbaton._in_claim_order(pgbaton.span[]) is
+'Sorts leased spans by priority and position, and gives the range of their partitions and the number of their jobs.';

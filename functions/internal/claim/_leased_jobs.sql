@@ -1,0 +1,31 @@
+create or replace function pgbaton._leased_jobs(spans pgbaton.span[], first_day date, last_day date)
+returns table (
+    id bigint, queue text, job_type text, tags text[], priority integer, singleton_key text, attempt integer,
+    max_attempts integer, payload jsonb, created_at timestamptz, run_at timestamptz, claimed_at timestamptz,
+    lease_until timestamptz, lease_token bigint, headers jsonb, is_exclusive boolean, is_reserved boolean
+)
+language sql stable
+as $$
+    select
+        j.id, q.name, l.job_type, l.tags, l.priority, s.singleton_key, s.attempt,
+        coalesce((j.options).max_attempts, q.max_attempts) + coalesce(s.extra_attempts, 0),
+        j.payload, j.created_at, s.run_at, s.claimed_at, s.lease_until, s.lease_token, (j.options).headers,
+        coalesce(s.slot = 0 and s.policy is distinct from 'short', s.state = 'waiting'), s.state = 'waiting'
+    from unnest(spans) as s
+    -- Lateral lookups keep the order of the spans, and use the indexes whatever the statistics say.
+    cross join lateral (
+        select n.job_type, n.tags, n.priority from pgbaton.lane as n where n.id = s.lane_id offset 0
+    ) as l
+    cross join lateral (select n.name, n.max_attempts from pgbaton.queue as n where n.id = s.queue_id offset 0) as q
+    cross join lateral (
+        select k.id, k.options, k.payload, k.created_at
+        from pgbaton.job as k
+        where k.day = s.day and k.day between first_day and last_day and k.id between s.lo and s.hi
+            and pgbaton._is_deliverable(k.payload)
+        order by k.id
+        offset 0
+    ) as j
+$$;
+comment on function pgbaton._leased_jobs(pgbaton.span[], date, date) is
+'The deliverable jobs of leased or reserved spans, in order. Only the partitions from first_day to last_day are opened.
+No search_path, so that it inlines.';

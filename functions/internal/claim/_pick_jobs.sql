@@ -1,0 +1,50 @@
+create or replace function pgbaton._pick_jobs(
+    worker_id text, queue_ids integer[], plain_ids integer[], limited_ids integer[], job_types text[],
+    types_by_queue jsonb, tags text[], batch_size integer, out his bigint[], out lone_his bigint[],
+    out cut pgbaton.span, out los bigint[], out jobs bigint, out has_twins boolean, out permits pgbaton.permit[]
+)
+language plpgsql volatile
+as $$
+declare
+    v_unsettled_from constant bigint := pgbaton._unsettled_from();
+    v_free pgbaton.permit[];
+    v_lanes pgbaton.lanes;
+    v_found record;
+    v_picked record;
+begin
+    if limited_ids is not null then
+        select * into queue_ids, v_free from pgbaton._open_queues(queue_ids, limited_ids, batch_size + 1);
+        if queue_ids = '{}' then
+            return;
+        end if;
+    elsif cardinality(queue_ids) = 1 and queue_ids[1] = plain_ids[1] and batch_size <= 64  -- the size of a span
+        and types_by_queue is null and v_unsettled_from is null
+    then
+        v_found := pgbaton._cut_first(queue_ids[1], job_types, tags, batch_size);
+        cut := v_found.cut;
+        if cut.lo is not null then
+            jobs := batch_size;
+            return;
+        end if;
+        v_lanes := v_found.lanes;
+        if v_lanes.lane_ids is not null and v_lanes.heads[1] is null then
+            jobs := 0;
+            return;
+        end if;
+    end if;
+    if v_lanes.lane_ids is null then
+        v_lanes := pgbaton._lane_starts(queue_ids, plain_ids, job_types, tags, v_unsettled_from, types_by_queue);
+    end if;
+    v_picked := pgbaton._pick_spans(v_lanes, limited_ids, batch_size, v_free, worker_id);
+    his := v_picked.his;
+    lone_his := v_picked.lone_his;
+    cut := v_picked.cut;
+    los := v_picked.los;
+    jobs := v_picked.jobs;
+    has_twins := v_picked.has_twins;
+    permits := v_picked.permits;
+end;
+$$;
+comment on function pgbaton._pick_jobs(text, integer[], integer[], integer[], text[], jsonb, text[], integer) is
+'Locks the next batch_size claimable jobs that match a filter, and describes them as _pick_spans does. jobs is null
+when the limits of every queue are reached.';

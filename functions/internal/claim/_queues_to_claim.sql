@@ -1,0 +1,30 @@
+create or replace function pgbaton._queues_to_claim(
+    queues text[], out ids integer[], out plain_ids integer[], out limited_ids integer[], out lease interval
+)
+language plpgsql volatile
+as $$
+declare
+    v_queue pgbaton.queue;
+begin
+    if cardinality(queues) = 1 and pgbaton._is_read_committed() then
+        select q.* into v_queue from pgbaton.queue as q where q.name = queues[1];
+    end if;
+    if v_queue.id is null then
+        select * into ids, plain_ids, limited_ids, lease from pgbaton._claimable_queues(queues);
+        select array_agg(u.id) into ids from unnest(ids) as u (id)
+        where pgbaton._is_unlocked(pgbaton._advisory_class('queue drain'), u.id);
+        return;
+    end if;
+    if pgbaton._has_grants() then
+        perform pgbaton._require_action(v_queue, 'work');
+    end if;
+    if not v_queue.is_paused and pgbaton._is_unlocked(pgbaton._advisory_class('queue drain'), v_queue.id) then
+        ids := array[v_queue.id];
+        plain_ids := case when v_queue.policy = 'standard' then ids end;
+        limited_ids := case when v_queue.is_limited then ids end;
+        lease := v_queue.lease;
+    end if;
+end;
+$$;
+comment on function pgbaton._queues_to_claim(text[]) is
+'_claimable_queues without those that a change of settings is draining. Reading a single queue costs half as much.';

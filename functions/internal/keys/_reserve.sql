@@ -1,0 +1,86 @@
+create or replace function pgbaton._reserve(
+    queue pgbaton.queue, holders pgbaton.span[], lane_ids integer[], per_key integer, total bigint
+)
+returns pgbaton.span[]
+language plpgsql volatile
+as $$
+declare
+    v_now constant timestamptz := pgbaton._now();
+    v_is_fresh constant boolean := pgbaton._is_read_committed();
+    v_token constant bigint := holders[1].lease_token;
+    v_los bigint[];
+    v_his bigint[];
+    v_spans pgbaton.span[];
+begin
+    select array_agg(t.lo), array_agg(least(t.hi, t.lo + total - t.before - 1)) into v_los, v_his
+    from (
+        select b.lo, b.hi, (sum(b.hi - b.lo + 1) over (rows unbounded preceding) - (b.hi - b.lo + 1))::bigint as before
+        from (
+            select u.singleton_key, u.key_position, least(per_key, case
+                when queue.is_limited then pgbaton._key_starts_left(queue.id, u.singleton_key, v_now)
+            end) as room
+            from unnest(holders) as u
+            offset 0
+        ) as h
+        cross join lateral (
+            -- A span that somebody has locked or changed ends the batch too.
+            select
+                w.lo, least(w.hi, w.lo + h.room - w.before - 1) as hi,
+                bool_and(coalesce(l.ctid = w.ctid, false)) over (rows unbounded preceding) as is_locked
+            from (
+                select
+                    n.ctid, n.lo, n.hi, sum((n.hi - n.lo + 1)::integer) over line - (n.hi - n.lo + 1) as before,
+                    bool_and(n.fits) over line as fits
+                from (
+                    select
+                        s.ctid, s.lo, s.hi,
+                        s.lease_token is null and s.claimed_at is null and s.lane_id = any (lane_ids)
+                        and coalesce(s.run_at <= v_now, true)
+                        and (v_is_fresh or not pgbaton._may_be_own(s.xmin)) as fits
+                    from only pgbaton.span as s
+                    where s.queue_id = queue.id and s.singleton_key = h.singleton_key and s.state = 'waiting'
+                        and s.key_position >= case when queue.on_exhausted = 'block' then h.key_position else 0 end
+                    order by s.queue_id, s.singleton_key, s.key_position
+                    limit h.room
+                ) as n
+                window line as (rows unbounded preceding)
+            ) as w
+            left join lateral (
+                select s.ctid from only pgbaton.span as s where s.lo = w.lo for update skip locked
+            ) as l on true
+            where w.fits and w.before < h.room
+        ) as b
+        where b.is_locked
+    ) as t
+    where t.before < total;
+    if v_los is null then
+        return null;
+    end if;
+
+    with chosen as materialized (
+        select c.hi as last_id, s.* from unnest(v_los, v_his) as c (lo, hi)
+        cross join lateral (select n.ctid as row_id, n.* from only pgbaton.span as n where n.lo = c.lo offset 0) as s
+    ), rest as (
+        insert into pgbaton.span (
+            lo, hi, position, key_position, run_at, day, queue_id, lane_id, state, ready, singleton_key
+        )
+        select
+            c.last_id + 1, c.hi, c.position, c.key_position + (c.last_id + 1 - c.lo), c.run_at, c.day, c.queue_id,
+            c.lane_id, 'waiting', false, c.singleton_key
+        from chosen as c
+        where c.last_id < c.hi
+    ), reserved as (
+        update only pgbaton.span as s
+        set lease_token = v_token, hi = c.last_id, position = s.position - (s.hi - c.last_id)
+        from chosen as c
+        where s.ctid = c.row_id
+        returning s.*
+    )
+    select array_agg(r::pgbaton.span) into v_spans from reserved as r;
+    return v_spans;
+end;
+$$;
+comment on function pgbaton._reserve(pgbaton.queue, pgbaton.span[], integer[], integer, bigint) is
+'Marks up to per_key waiting jobs behind each newly leased holder with its token, at most total, and returns their
+spans. A batch ends before a job that is not due, not in lane_ids, or was handed out before: the jobs of a crashed
+batch run singly, so the culprit fails alone. Never waits.';

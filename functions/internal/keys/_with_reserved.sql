@@ -1,0 +1,26 @@
+create or replace function pgbaton._with_reserved(
+    inout spans pgbaton.span[], reserved pgbaton.span[], out first_day date, out last_day date, out jobs bigint
+)
+language plpgsql immutable
+as $$
+begin
+    select
+        array_agg(
+            case
+                when m.ordinal is not null then m.span
+                else pgbaton._leased_part(m.span, (m.span).lo, (m.span).hi, m.holder, 'waiting')
+            end
+            order by coalesce(m.ordinal, m.holder_ordinal), (m.span).key_position
+        ),
+        min((m.span).day), max((m.span).day), sum((m.span).hi - (m.span).lo + 1)
+    into spans, first_day, last_day, jobs
+    from (
+        select u.*, first_value(u.span) over w as holder, first_value(u.ordinal) over w as holder_ordinal
+        from (select unnest(spans || reserved) as span, generate_subscripts(spans, 1) as ordinal) as u
+        window w as (partition by (u.span).queue_id, (u.span).singleton_key collate "C" order by u.ordinal)
+    ) as m
+    where m.holder_ordinal is not null;
+end;
+$$;
+comment on function pgbaton._with_reserved(pgbaton.span[], pgbaton.span[]) is
+'Puts each reserved span behind the leased span of its key, and describes the result as _in_claim_order does.';

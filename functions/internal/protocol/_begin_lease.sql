@@ -1,0 +1,17 @@
+create or replace function pgbaton._begin_lease(worker_id text, queue_ids integer[], lease interval)
+returns bigint
+language plpgsql volatile
+as $$
+begin
+    if pg_sequence_last_value('pgbaton.sleeper_id_seq') is not null then
+        perform pgbaton._wake_up(worker_id);
+    end if;
+    if lease is not null then
+        perform pgbaton._wake_for_lease(queue_ids, pgbaton._after(pgbaton._now(), lease));
+    end if;
+    return nextval('pgbaton.lease_token_seq');
+end;
+$$;
+comment on function pgbaton._begin_lease(text, integer[], interval) is
+'Allocates a lease token. The worker is no longer idle, and idle workers hear of a lease that expires before they
+poll.';

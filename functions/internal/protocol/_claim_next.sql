@@ -1,0 +1,48 @@
+create or replace function pgbaton._claim_next(
+    worker_id text, queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
+    lease interval, key_batch_size integer, out spans pgbaton.span[], out first_day date, out last_day date,
+    out jobs bigint, out wait interval
+)
+language plpgsql volatile
+as $$
+declare
+    v_claim record;
+    v_queues record;
+    v_poll record;
+    v_reserved pgbaton.span[];
+begin
+    if queues = '{}' then
+        wait := '30 seconds';
+        return;
+    end if;
+    v_claim := pgbaton._in_claim_order(pgbaton._claim_spans(
+        worker_id, queues, job_types, types_by_queue, tags, batch_size, lease,
+        case when key_batch_size > 1 then pgbaton._key_batch_tokens() else 0 end
+    ));
+    wait := '0';
+    if v_claim.jobs is distinct from batch_size then
+        v_queues := pgbaton._queues_to_claim(queues);
+        v_poll := pgbaton._next_poll(
+            v_queues.ids, v_queues.plain_ids, v_queues.limited_ids, job_types, types_by_queue, tags, worker_id,
+            pgbaton._now(), '30 seconds'
+        );
+        if v_claim.jobs is null then
+            wait := coalesce(nullif(v_poll.wait, '0'), '0.05 seconds');  -- what is claimable is locked by others
+        elsif not v_poll.is_overdue then
+            wait := v_poll.wait;
+        end if;
+    end if;
+    if key_batch_size > 1 then
+        v_reserved := pgbaton._reserve_key_batches(v_claim.spans, job_types, types_by_queue, tags, key_batch_size - 1);
+    end if;
+    if v_reserved is not null then
+        v_claim := pgbaton._with_reserved(v_claim.spans, v_reserved);
+    end if;
+    spans := v_claim.spans;
+    first_day := v_claim.first_day;
+    last_day := v_claim.last_day;
+    jobs := v_claim.jobs;
+end;
+$$;
+comment on function pgbaton._claim_next(text, text[], text[], jsonb, text[], integer, interval, integer) is
+'The claim of report_and_claim: the spans for _leased_jobs, and when to claim again.';

@@ -1,0 +1,45 @@
+create or replace function pgbaton._next_poll(
+    queue_ids integer[], plain_ids integer[], limited_ids integer[], job_types text[], types_by_queue jsonb,
+    tags text[], worker_id text, at timestamptz, max_wait interval, out wait interval, out is_overdue boolean
+)
+language plpgsql volatile
+as $$
+declare
+    v_cohort constant bigint := case when pgbaton._has_cohorts() then pgbaton._held_cohort(worker_id) end;
+    v_open_ids integer[] := queue_ids;
+    v_next timestamptz;
+begin
+    if limited_ids is not null then
+        v_open_ids := (pgbaton._open_queues(queue_ids, limited_ids)).open_ids;
+    end if;
+    if pgbaton._has_work(v_open_ids, plain_ids, job_types, tags, v_cohort, types_by_queue) then
+        wait := '0';
+        is_overdue := false;
+        return;
+    end if;
+    -- A lease taken from now on expires no sooner than this, or notifies idle workers.
+    wait := least(max_wait, (select min(q.lease) from pgbaton.queue as q where q.id = any (queue_ids)));
+    v_next := pgbaton._next_moment(queue_ids, pgbaton._after(at, wait));
+    if cardinality(v_open_ids) < cardinality(queue_ids) then
+        v_next := least(v_next, (
+            select min(pgbaton._next_start(u.id, at)) from unnest(limited_ids) as u (id)
+            where u.id <> all (v_open_ids)
+                and pgbaton._has_work(array[u.id], plain_ids, job_types, tags, null, types_by_queue)
+        ));
+    end if;
+    is_overdue := coalesce(v_next <= at, false);
+    if v_next > at then
+        wait := least(wait, v_next - at);
+    end if;
+    if is_overdue or v_cohort is not null  -- no notification says that the worker is free for the next cohort
+        or exists (select from pgbaton.baton_release as r where r.queue_id = any (queue_ids))
+    then
+        wait := least(wait, '0.2 seconds');
+    end if;
+end;
+$$;
+comment on function pgbaton._next_poll(
+    integer[], integer[], integer[], text[], jsonb, text[], text, timestamptz, interval
+) is
+'When a worker should claim next: 0 if a job is claimable, else at the next due time, lease expiry or rate refill, and
+after max_wait at most. is_overdue: maintenance has work that may make a job claimable.';

@@ -1,0 +1,34 @@
+create or replace function pgbaton._outcome_groups(outcomes jsonb)
+returns table (
+    lease_token bigint, outcome text, retryable boolean, run_in interval, ordinals bigint[], job_ids bigint[],
+    results jsonb[], messages text[], stacks text[]
+)
+language plpgsql stable
+as $$
+begin
+    perform pgbaton._check_objects(
+        'outcomes', outcomes, '{job_id,lease_token,outcome,result,error_message,error_stack,retryable,run_in}'
+    );
+    return query
+    select
+        o.lease_token, coalesce(o.outcome, 'completed'), coalesce(o.retryable, true), o.run_in,
+        array_agg(o.ordinality), array_agg(o.job_id), case when count(o.result) > 0 then array_agg(o.result) end,
+        array_agg(o.error_message), array_agg(o.error_stack)
+    from rows from (jsonb_to_recordset(outcomes) as (
+        job_id bigint, lease_token bigint, outcome text, result jsonb, error_message text, error_stack text,
+        retryable boolean, run_in interval
+    )) with ordinality as o
+    group by 1, 2, 3, 4
+    order by coalesce(o.outcome, 'completed') <> 'completed', min(o.ordinality);
+exception when invalid_text_representation or numeric_value_out_of_range or invalid_datetime_format
+    or datetime_field_overflow or interval_field_overflow
+then
+    raise exception using
+        errcode = 'invalid_parameter_value',
+        message = format('outcomes has an invalid value: %s', left(sqlerrm, 200)),
+        hint = 'job_id and lease_token are integers, retryable is a boolean, and run_in is an interval such as "5 s".';
+end;
+$$;
+comment on function pgbaton._outcome_groups(jsonb) is
+'Groups the outcomes that one statement can apply. Completions come first, which brings each key batch to the job that
+ends it. Raises 22023.';

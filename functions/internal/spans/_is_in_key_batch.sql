@@ -1,0 +1,11 @@
+create or replace function pgbaton._is_in_key_batch(span pgbaton.span)
+returns boolean
+language sql immutable
+as $$
+    select coalesce(
+        span.lease_token >= pgbaton._key_batch_tokens() and span.policy is null and span.key_position is not null
+        and (span.state in ('waiting', 'cancelling') or span.state = 'active' and span.held_key is not null), false
+    )
+$$;
+comment on function pgbaton._is_in_key_batch(pgbaton.span) is
+'Whether a span is the running job of a key batch, or was reserved behind one. No search_path, so that it inlines.';

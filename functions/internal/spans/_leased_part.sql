@@ -1,0 +1,15 @@
+create or replace function pgbaton._leased_part(
+    span pgbaton.span, lo bigint, hi bigint, holder pgbaton.span, state pgbaton.job_state
+)
+returns pgbaton.span
+language sql immutable
+as $$
+    select row(
+        lo, hi, span.position + (hi - span.hi), span.key_position + (lo - span.lo), holder.lease_token,
+        holder.lease_until, holder.claimed_at, span.started_at, span.run_at, null, span.day, span.queue_id,
+        span.lane_id, state, 1, span.extra_attempts, null, false, span.singleton_key, null, holder.worker_id, null
+    )::pgbaton.span
+$$;
+comment on function pgbaton._leased_part(pgbaton.span, bigint, bigint, pgbaton.span, pgbaton.job_state) is
+'Jobs lo to hi of a span of a key batch, on their first attempt under the lease of its holder, without the key. No
+search_path, so that it inlines.';

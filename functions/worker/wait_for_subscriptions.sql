@@ -1,0 +1,29 @@
+create or replace function pgbaton.wait_for_subscriptions(
+    worker_id text, subscriptions jsonb default null, tags text[] default '{}', max_wait interval default '30 seconds',
+    out channel text, out wait interval
+)
+language plpgsql volatile security definer
+set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+    v_filter constant record := pgbaton._subscribe(subscriptions);
+begin
+    if v_filter.queues = '{}' then
+        perform pgbaton._check_claim(worker_id, null, 1, max_wait);
+        channel := pgbaton._channel(worker_id);
+        wait := coalesce(max_wait, '30 seconds');
+        return;
+    end if;
+    select w.channel, w.wait into channel, wait
+    from pgbaton._wait_for(
+        worker_id, v_filter.queues, v_filter.job_types, v_filter.types_by_queue, pgbaton._normal_tags(tags), max_wait
+    ) as w;
+end;
+$$;
+comment on function pgbaton.wait_for_subscriptions(text, jsonb, text[], interval) is
+'wait_for_jobs with the subscriptions of report_and_claim. Queues that do not exist or are not granted are ignored.
+Raises 2202E, 22004 or 22023.';
