@@ -208,8 +208,14 @@ def instant(value: datetime | None) -> Argument:
     return value.isoformat()
 
 
+# PostgreSQL reads "1,5h" as a day and 5 hours, ",5h" as 5 hours, "1h30" as an hour and 30 seconds.
+_MISREAD_INTERVAL = re.compile(r"(^|\d),\d|\d ?h ?\d+\s*$", re.IGNORECASE)
+
+
 def interval(value: Interval | None) -> str | None:
     """A timedelta in seconds, since a day of an interval has 23 or 25 hours twice a year."""
+    if isinstance(value, str) and _MISREAD_INTERVAL.search(value):
+        raise ValueError(f"the duration {value!r} is ambiguous: write it as '1.5h' or '1h 30min'")
     if value is None or isinstance(value, str):
         return text(value)
     check_duration(value, "text as '90 seconds'")

@@ -15,7 +15,17 @@ import pgbaton
 PACKAGE = Path(pgbaton.__file__).parent
 # From the ground up: a room is a folder or file of the package, and imports from lower floors only.
 FLOORS = [
-    ["_assemble", "_dsn", "_extras", "_json_text", "_jsonb", "_text", "embedded", "errors"],
+    [
+        "_assemble",
+        "_dsn",
+        "_encoding",
+        "_extras",
+        "_json_text",
+        "_jsonb",
+        "_text",
+        "embedded",
+        "errors",
+    ],
     ["_arguments", "_connecting", "_debian", "_logging", "_spark_zip", "install", "models"],
     ["_calls", "_codec", "_leases", "_listening", "_protocol", "_tracing"],
     ["_foreign"],

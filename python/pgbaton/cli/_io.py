@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -202,6 +203,14 @@ def progress() -> Progress:
     )
 
 
+# fromisoformat takes any character after the date, so it would read a Unix time as a date and
+# an hour, and it reads 08.30 as 08:00:00.30.
+_ISO_8601 = re.compile(
+    r"\d{4}-?(\d\d-?\d\d|W\d\d(-?\d)?)"
+    r"([^\d+]\d\d(:?\d\d(:?\d\d([.,]\d+)?)?)?( ?(Z|[-+]\d\d[\d:]*))?)?"
+)
+
+
 def instant(value: str | None) -> datetime | None:
     """ISO 8601; without a zone it is local time.
 
@@ -211,6 +220,8 @@ def instant(value: str | None) -> datetime | None:
     if value is None:
         return None
     try:
+        if not _ISO_8601.fullmatch(value):
+            raise ValueError(value)
         read = datetime.fromisoformat(value)
     except ValueError as error:
         raise typer.BadParameter(f"{value!r} is no instant: 2030-01-31T08:00+01:00") from error

@@ -5,39 +5,66 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from decimal import Decimal
-from json import JSONDecodeError
+from json import JSONDecodeError, JSONDecoder
 from pathlib import Path
-from typing import IO, TypeVar
+from typing import Any, TypeVar
 
+import msgspec
 import typer
 
-from pgbaton._json_text import JsonText, checked, members_of, read
+from pgbaton._encoding import TextReader
+from pgbaton._json_text import JsonText, checked, members_of, read, write
+from pgbaton.cli._records import CHUNK, MAX_RECORD, TOO_LARGE
 from pgbaton.cli._text import one_line
 
 T = TypeVar("T")
 LONGEST_KEY = 1024
+# These validate without building values. For what they refuse, json names the line and column.
+_VALUE = msgspec.json.Decoder(msgspec.Raw)
+_MEMBERS = msgspec.json.Decoder(dict[str, msgspec.Raw])
+_KEY = JSONDecoder(parse_int=JsonText, parse_float=JsonText)
+_REFUSED = (msgspec.DecodeError, ValueError, RecursionError)
 
 
-def read_json(argument: str, name: str = "payload") -> JsonText:
+@contextmanager
+def open_text(path: str, encoding: str | None = None, advice: str = "") -> Iterator[TextReader]:
+    """A file, or stdin for -. A ValueError while it is read is a usage error."""
+    with nullcontext(sys.stdin.buffer) if path == "-" else Path(path).open("rb") as file:
+        try:
+            yield TextReader(file, encoding, advice)
+        except ValueError as error:
+            raise typer.BadParameter(str(error)) from error
+
+
+def read_json(argument: str, name: str = "payload", encoding: str | None = None) -> JsonText:
     """JSON itself, @file, or - for stdin."""
-    if argument == "-":
-        text = sys.stdin.read()
-    elif argument.startswith("@"):
-        text = Path(argument[1:]).read_text()
-    else:
-        text = argument
-    return parse(text, name)
+    if argument != "-" and not argument.startswith("@"):
+        return parse(argument, name)
+    parts = []
+    with open_text(argument.replace("@", "./" if argument == "@-" else "", 1), encoding) as reader:
+        while part := reader.read(CHUNK):
+            parts.append(part)
+            if len(parts) * CHUNK > MAX_RECORD:
+                raise ValueError(TOO_LARGE)
+    return parse("".join(parts), name)
 
 
 def parse(text: str, name: str) -> JsonText:
-    return _json(checked, text, name)
+    try:
+        _VALUE.decode(text.encode())
+    except _REFUSED:
+        return _json(checked, text, name)
+    return JsonText(text)
 
 
 def parse_object(text: str, name: str) -> dict[str, JsonText] | None:
     """Its members; None if it is something else."""
-    return _json(members_of, text, name)
+    try:
+        return {key: JsonText(raw, "utf-8") for key, raw in _MEMBERS.decode(text.encode()).items()}
+    except _REFUSED:
+        return _json(members_of, text, name)
 
 
 def _json(parsed: Callable[[str], T], text: str, name: str) -> T:
@@ -60,12 +87,27 @@ def _why(error: ValueError) -> str:
 
 def field_text(payload: str, field: str) -> str:
     """A field as the operator ->> of jsonb has it: what is equal there is one key."""
-    value = (members_of(payload) or {}).get(field, "null")
+    value = (parse_object(payload, "payload") or {}).get(field, "null")
     if value == "null":
         raise typer.BadParameter(f"a payload has no field {field!r}")
     if value.startswith('"'):
         return str(read(value))
-    return _digits(value) if value[0] in "-0123456789" else str(value)
+    try:
+        return _jsonb_text(_KEY.decode(value))
+    except RecursionError as error:
+        raise typer.BadParameter("the key is nested too deeply") from error
+
+
+def _jsonb_text(value: Any) -> str:
+    """As PostgreSQL prints jsonb, which sorts names by length and then by their bytes."""
+    if isinstance(value, JsonText):
+        return _digits(value)
+    if isinstance(value, list):
+        return "[" + ", ".join(map(_jsonb_text, value)) + "]"
+    if isinstance(value, dict):
+        names = sorted(value, key=lambda name: (len(name.encode()), name))
+        return "{" + ", ".join(f"{write(name)}: {_jsonb_text(value[name])}" for name in names) + "}"
+    return write(value)
 
 
 def _digits(number: str) -> str:
@@ -76,25 +118,10 @@ def _digits(number: str) -> str:
     return format(value.copy_abs() if value == 0 else value, "f")
 
 
-def open_lines(path: str) -> IO[bytes]:
-    """A file, or stdin for -."""
-    return sys.stdin.buffer if path == "-" else Path(path).open("rb")
-
-
-def numbered_lines(file: IO[bytes]) -> Iterator[tuple[int, bytes]]:
-    """The lines that are not empty, counted from 1 with those that are."""
-    return ((number, line) for number, line in enumerate(file, 1) if line.strip())
-
-
-@contextmanager
-def of_line(number: int) -> Iterator[None]:
-    """What is wrong in there is said with the number of the line."""
-    try:
-        yield
-    except typer.BadParameter as error:
-        raise typer.BadParameter(f"line {number:,}: {error.message}") from error
-    except (TypeError, ValueError) as error:  # a number for a text, NUL, no UTF-8
-        raise typer.BadParameter(f"line {number:,}: {_of_json(str(error))}") from error
+def line_error(number: int, error: Exception) -> typer.BadParameter:
+    """What is wrong with a record, with the number of its line."""
+    cause = error.message if isinstance(error, typer.BadParameter) else _of_json(str(error))
+    return typer.BadParameter(f"line {number:,}: {cause}")
 
 
 # What is to be passed, in words of Python and of JSON.

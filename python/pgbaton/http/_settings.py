@@ -10,9 +10,11 @@ from datetime import timedelta
 from pathlib import Path
 
 from pgbaton._dsn import resolve
+from pgbaton._encoding import TextReader
 
 CLEANUP_INTERVAL = timedelta(seconds=60)
 MAX_BODY = 1 << 20
+MAX_TOKENS_FILE = 16 << 20
 ALONE = "anyone"
 LOOPBACK = ("127.0.0.1", "localhost", "[::1]")
 
@@ -103,14 +105,18 @@ def read_tokens(path: Path) -> dict[str, Caller]:
         OSError: it cannot be read.
     """
     try:
-        tables = tomllib.loads(path.read_text("utf-8"))
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
+        with path.open("rb") as file:
+            text = TextReader(file).read(MAX_TOKENS_FILE + 1)
+        if len(text) > MAX_TOKENS_FILE:
+            raise ValueError("a tokens file may have 16 MB")
+        tables = tomllib.loads(text)
+    except ValueError as error:
         raise SettingsError(f"{path}: {error}") from error
     callers: dict[str, Caller] = {}
     for name, table in tables.items():
         match table:
             case {"sha256": str(digest), "role": str(role)} if len(table) == 2:
-                pass
+                digest = digest.lower()  # PowerShell prints hashes in upper case
             case _:
                 raise SettingsError(f"{path}: [{name}] needs sha256 and role, and nothing else")
         if not re.fullmatch("[0-9a-f]{64}", digest):

@@ -18,3 +18,12 @@ def test_a_name_that_would_select_another_role_is_refused(tmp_path, role):
         read_tokens(file)
     with pytest.raises(ValueError, match="cannot be the name"):
         Caller("former", role)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+def test_a_file_saved_on_windows(tmp_path, encoding):
+    file = tmp_path / "tokens.toml"
+    file.write_text(
+        f'\n[shop]\nsha256 = "{DIGEST.upper()}"\nrole = "köln"', encoding, newline="\r\n"
+    )
+    assert read_tokens(file) == {DIGEST: Caller("shop", "köln")}

@@ -1,0 +1,107 @@
+"""The jobs that a file stands for."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from enum import StrEnum
+from pathlib import Path
+from typing import Any
+
+import typer
+
+from pgbaton._arguments import SingleJob
+from pgbaton._encoding import TextReader
+from pgbaton._json_text import read_exact
+from pgbaton.cli._csv import Layout, csv_rows
+from pgbaton.cli._errors import say
+from pgbaton.cli._io import instant
+from pgbaton.cli._payload import line_error, parse, parse_object
+from pgbaton.cli._records import Record, json_array, json_lines
+
+
+class Format(StrEnum):
+    JSONL = "jsonl"
+    JSON = "json"
+    CSV = "csv"
+
+
+_JSON_COLUMNS = ("payload", "tags", "headers", "after", "backoff_schedule", "keys_if_undelivered")
+_dump = json.JSONEncoder(ensure_ascii=False).encode
+
+
+def format_of(path: str, head: str) -> Format:
+    """By the extension, else by the first character."""
+    suffix, first = Path(path).suffix.lower(), head.lstrip()[:1]
+    if head.startswith(("PK\x03\x04", "\x1f\ufffd")) or suffix in (".xls", ".parquet"):
+        raise ValueError("line 1: this is a workbook or an archive; unpack it or save it as CSV")
+    if suffix in (".csv", ".tsv"):
+        return Format.CSV
+    if suffix in (".jsonl", ".ndjson") or first == "{" or (not first and len(head) < 1000):
+        return Format.JSONL
+    if suffix == ".json" or first == "[":
+        return Format.JSON
+    if suffix == ".txt" and not set(head).isdisjoint(",;\t|"):
+        return Format.CSV
+    raise ValueError("line 1: cannot tell the format; pass --format csv, jsonl or json")
+
+
+def records(reader: TextReader, format: Format, layout: Layout, are_jobs: bool) -> Iterator[Record]:
+    if format is Format.CSV:
+        return _csv_records(reader, layout, are_jobs)
+    if layout.delimiter or layout.header_line:
+        raise ValueError("--delimiter and --header-line need CSV; pass --format csv")
+    return json_array(reader) if format is Format.JSON else _noting_an_array(json_lines(reader))
+
+
+def _noting_an_array(lines: Iterator[Record]) -> Iterator[Record]:
+    count, text = 0, ""
+    for number, text in lines:
+        count += 1
+        yield number, text
+    if count == 1 and text.startswith("["):
+        say(
+            "the only line is a JSON array, which is read as one payload;"
+            " for a job per element, use --file with --format json"
+        )
+
+
+def _csv_records(reader: TextReader, layout: Layout, are_jobs: bool) -> Iterator[Record]:
+    for number, cells in csv_rows(reader, layout, say):
+        try:
+            text = _job_object(cells) if are_jobs else _dump(cells)
+        except typer.BadParameter as error:
+            raise line_error(number, error) from error
+        yield number, text
+
+
+def _job_object(cells: dict[str, str]) -> str:
+    """An empty cell leaves its parameter out."""
+    members = (
+        f"{_dump(name)}:{parse(cell, f'{name} cell') if name in _JSON_COLUMNS else _dump(cell)}"
+        for name, cell in cells.items()
+        if cell
+    )
+    return "{" + ",".join(members) + "}"
+
+
+def job_arguments(text: str) -> dict[str, Any]:
+    """The arguments that a line gives; its payload stays as it is written.
+
+    In other arguments, a number that a float would alter is refused.
+    """
+    members = parse_object(text, "line")
+    if members is None:
+        raise typer.BadParameter('with --jobs each line is an object: {"payload": …}')
+    job: dict[str, Any] = {}
+    for name, part in members.items():
+        if name not in SingleJob.__annotations__:
+            raise typer.BadParameter(f"enqueue_job has no parameter {name!r}")
+        try:
+            job[name] = part if name == "payload" else read_exact(part)
+        except ValueError as error:
+            raise typer.BadParameter(f"{name}: {str(error).partition(';')[0]}") from error
+    if isinstance(after := job.get("after"), list):  # an id may be a text, as in SQL
+        job["after"] = [int(i) if isinstance(i, str) and i.isdecimal() else i for i in after]
+    run_at = job.get("run_at")
+    return job if run_at is None else {**job, "run_at": instant(str(run_at))}

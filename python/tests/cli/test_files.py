@@ -1,0 +1,185 @@
+"""A file gives the same jobs however it was saved, or an error with its line and no job."""
+
+import io
+import json
+import re
+import tracemalloc
+from unittest.mock import patch
+
+import psycopg
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from pgbaton._encoding import TextReader
+from pgbaton.cli import _load, _records
+from pgbaton.cli._payload import field_text, parse
+
+ROWS = [{"id": "007", "city": "Köln", "sum": "1,5"}, {"id": "8", "city": 'a "b"\nc', "sum": "2,5"}]
+
+
+def table(delimiter=","):
+    rows = ["id|city|sum", '007|Köln|"1,5"', '8|"a ""b""\nc"|"2,5"']
+    return "".join(row.replace("|", delimiter) + "\n" for row in rows)
+
+
+FILES = {
+    "a.csv": table(),
+    "a.json": json.dumps(ROWS, indent=2, ensure_ascii=False),
+    "a.jsonl": "\n\n".join(json.dumps(row, ensure_ascii=False) for row in ROWS),
+}
+ENCODINGS = {"utf-8": "\r", "utf-8-sig": "\r\n", "utf-16": "\r\n", "utf-16-be": "\n"}
+
+
+@pytest.fixture
+def enqueue(run, client, tmp_path):
+    def enqueue(name, content, *options):
+        (tmp_path / name).write_bytes(content.encode() if isinstance(content, str) else content)
+        result = run("enqueue", "mail", "--file", tmp_path / name, *options)
+        assert isinstance(result.exception, SystemExit | None), repr(result.exception)
+        if result.exit_code:
+            assert client.queue_stats("mail")[0].total == 0
+            return re.sub(r"[│\s]+", " ", result.stderr)
+        return [client.get_job(int(job)) for job in result.stdout.split()]
+
+    return enqueue
+
+
+@pytest.mark.parametrize("encoding", ENCODINGS)
+@pytest.mark.parametrize("name", FILES)
+def test_encodings_and_line_ends(enqueue, name, encoding):
+    content = FILES[name].replace("\n", ENCODINGS[encoding]).encode(encoding)
+    jobs = enqueue(name, content, "--key-column", "id")
+    assert [(job.singleton_key, job.payload) for job in jobs] == [(row["id"], row) for row in ROWS]
+
+
+@pytest.mark.parametrize("encoding", ENCODINGS)
+def test_a_payload_file(run, client, tmp_path, encoding):
+    file = tmp_path / "payload"
+    file.write_text(FILES["a.json"], encoding, newline=ENCODINGS[encoding])
+    run.out("schedule", "create", "s", "mail", "0 0 1 1 *", f"@{file}")
+    for words in (
+        ["enqueue", "mail", f"@{file}"],
+        ["enqueue", "mail", "-"],
+        ["schedule", "run", "s"],
+    ):
+        assert client.get_job(int(run.out(*words, input=file.read_bytes()))).payload == ROWS
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        table(";").replace('"1,5"', "1,5").replace('"2,5"', "2,5"),
+        table("\t"),
+        table(", "),
+        "sep=|\n" + table("|"),
+        "\n,,\n" + table().replace("\n8", "\n\n,,\n8") + " \n",
+        "Orders\n" + table(),
+        "Orders;;\n;;\n" + table(";"),
+        "Orders, March\nExported,2030-01-01,\n\n" + table(),
+    ],
+)
+def test_csv_layouts(enqueue, content):
+    assert [job.payload for job in enqueue("a.csv", content)] == ROWS
+
+
+@pytest.mark.parametrize(
+    ("content", "options", "payloads"),
+    [
+        ("id\n1\n2", [], [{"id": "1"}, {"id": "2"}]),
+        ("Orders\nid\n1", ["--key-column", "id"], [{"id": "1"}]),
+        (",a,\n0,x,", [], [{"": "0", "a": "x"}]),
+        ("a;b,c\n1;2,3", ["--delimiter", ";"], [{"a": "1", "b,c": "2,3"}]),
+        ("x,y\na,2030\n1,2", ["--header-line", "2"], [{"a": "1", "2030": "2"}]),
+        (b"a\n\x80", ["--encoding", "cp1252"], [{"a": "€"}]),
+        ("payload,priority,delay\n[1],5,", ["--jobs"], [[1]]),
+        ("a,b\n", [], []),
+    ],
+)
+def test_csv_shapes_and_options(enqueue, content, options, payloads):
+    assert [job.payload for job in enqueue("a.csv", content, *options)] == payloads
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "message"),
+    [
+        ("a.csv", "a,b\n1,2\n3,4,5", "line 3: 3 cells"),
+        ("a.csv", 'a,b\n1,"x\ny"\n3', "line 4: 1 cells"),
+        ("a.csv", 'a,b\n1,"2\n3,4', "line 2: unexpected end"),
+        ("a.csv", "a,b\nx,2\nTotal,2", "line 3: this looks like a row of totals"),
+        ("a.csv", "a,b\n,[kg]\nx,2", "line 2: this looks like a row of units"),
+        ("a.csv", "a,a\n1,2", "line 1: 2 columns are named"),
+        ("a.csv", "a,b,\n1,2,3", "line 2: column 3 has a value"),
+        ("a.csv", "1,x\n2,y", "line 1: the header looks like data"),
+        ("a.csv", "a,b\n1,2\na,b", "line 3: the header is repeated"),
+        ("a.csv", "a;b,c\n1;2,3", "line 1: the delimiter may be"),
+        ("a.csv", "name\nDoe, Jo\nRoe, Al", "line 1: this may be a title"),
+        ("a.csv", "Orders\nid\n1\n2", "line 1: this may be a title"),
+        ("a.csv", b"a,b\n1,2\n3,K\xf6ln", "line 3: not UTF-8"),
+        ("a.json", "[1,\n2,\n]", "line 3: a value is missing"),
+        ("a.json", '[1,\n{"a": 2', "line 2: a bracket or quote"),
+        ("a.json", "[1,\n\n2 3]", "line 3: the payload is no JSON"),
+        ("a.json", "[1]\n[2]", "line 2: text after the array"),
+        ("a.xlsx", "PK\x03\x04", "line 1: this is a workbook"),
+        ("a", "1\n2", "line 1: cannot tell the format"),
+    ],
+)
+def test_refusals(enqueue, name, content, message):
+    assert message in enqueue(name, content)
+
+
+def test_an_array_given_as_lines_is_one_job_with_a_note(run, client):
+    result = run("enqueue", "mail", "--lines", "-", input="[1, 2]")
+    assert client.get_job(int(result.stdout)).payload == [1, 2]
+    assert "JSON array" in result.stderr
+
+
+TEXTS = st.text('\\"[]{},é\n a', max_size=6)
+VALUES = st.recursive(
+    st.none() | st.integers() | TEXTS,
+    lambda s: st.lists(s) | st.dictionaries(TEXTS, s),
+    max_leaves=6,
+)
+
+
+@settings(derandomize=True, deadline=None, max_examples=100)
+@given(st.lists(VALUES, max_size=4), st.integers(1, 20), st.sampled_from([None, 1]))
+def test_an_array_is_split_at_any_chunk_size(values, chunk, indent):
+    reader = TextReader(io.BytesIO(json.dumps(values, indent=indent).encode()))
+    with patch.object(_records, "CHUNK", chunk):
+        assert [json.loads(text) for _, text in _records.json_array(reader)] == values
+
+
+def test_keys_are_those_of_jsonb(dsn):
+    with psycopg.connect(dsn) as conn:
+        for key in ('["eu",7]', '[ "\\u00e9\\n", 1e2, 1.50 ]', '{"aa":null,"é":1,"b":{},"b":true}'):
+            [(expected,)] = conn.execute("select %s::jsonb::text", [key])
+            assert field_text(f'{{"id":{key}}}', "id") == expected
+
+
+@pytest.mark.parametrize(
+    "option", ["--delay=1,5h", "--delay=1h30", "--at=1801011200000", "--at=2030-01-31 08.30"]
+)
+def test_times_that_would_be_misread_are_refused(enqueue, option):
+    assert option.partition("=")[2] in enqueue("a.jsonl", "{}", option)
+
+
+@pytest.mark.parametrize("split", [_records.json_lines, _records.json_array])
+def test_reading_stops_at_the_limit(split, monkeypatch):
+    monkeypatch.setattr(_records, "MAX_RECORD", 1000)
+    reader = TextReader(io.BytesIO(b'\n["' + b"x" * 1_000_000))
+    with pytest.raises(ValueError, match=r"line 2: .*16 MB"):
+        list(split(reader))
+    assert reader.bytes_read < 100_000
+
+
+def test_large_records_make_small_batches():
+    records = ((line, "[" + "[]," * 200_000 + "0]") for line in range(30))
+    tracemalloc.start()
+    try:
+        count = sum(map(len, _load.batches(records, lambda text: {"payload": parse(text, "")})))
+        _, peak = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert count == 30
+    assert peak < 6_000_000
