@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, TypeAlias, TypeVar
 
+from pgbaton import _pydantic
 from pgbaton._arguments import DEFAULT, Json, NewJob, json_value, several
 from pgbaton._json_text import JsonText
 
@@ -65,8 +66,12 @@ class Codec:
         """
         import msgspec
 
-        if hint is not Any:
+        try:
             msgspec.json.Decoder(hint)
+        except TypeError:
+            if not _pydantic.has_model(hint):
+                raise
+            _pydantic.adapter(hint)
 
     def encode(self, value: Any) -> Json:
         """What `json.dumps` takes.
@@ -97,13 +102,17 @@ class Codec:
             return msgspec.convert(value, hint, str_keys=True, dec_hook=self._decode_other)
         except msgspec.ValidationError as error:
             raise ValueError(str(error)) from error.__cause__
+        except TypeError:
+            if not _pydantic.has_model(hint):
+                raise
+        return _pydantic.load_annotated(hint, value)
 
     def _encode_other(self, value: Any) -> Json:
         for kind in type(value).__mro__:
             if kind in self._own:
                 return self._own[kind][0](value)
         if hasattr(value, "model_dump"):  # pydantic, which need not be installed
-            return value.model_dump(mode="json", by_alias=True)
+            return _pydantic.dump(value)
         raise TypeError(f"{type(value).__name__} cannot be encoded: add it to the codec")
 
     def _decode_other(self, kind: type[Any], value: Json) -> Any:
@@ -112,20 +121,8 @@ class Codec:
         if kind in self._own:
             return self._own[kind][1](value)
         if hasattr(kind, "model_validate"):
-            return kind.model_validate(value)
+            return _pydantic.load(kind, value)
         raise TypeError(f"{kind.__name__} cannot be decoded: add it to the codec")
-
-
-def stored(codec: Codec, value: Any, hint: Any) -> Json:
-    """The value as JSON, as it comes back from the database.
-
-    What would not come back as the same is refused here, where the caller can be told.
-    """
-    encoded = json.loads(json_value(codec.encode(value)) or "null")
-    decoded = codec.decode(encoded, hint)
-    if not is_same(value, decoded):
-        raise ValueError(f"{value!r} would come back as {decoded!r}")
-    return encoded
 
 
 def is_same(value: Any, other: Any) -> bool:

@@ -21,13 +21,15 @@ from pgbaton._arguments import (
     check_function,
     check_options,
     integer,
+    json_value,
     not_what_is_wanted,
     several,
     text,
     word,
 )
-from pgbaton._codec import DEFAULT_CODEC, Codec, stored
+from pgbaton._codec import DEFAULT_CODEC, Codec
 from pgbaton._producers import AsyncTarget, Target, producer_of
+from pgbaton._round_trip import HEADER, Metadata, loaded, metadata_of, stored
 from pgbaton._runtime.hooks import is_asynchronous, unbound
 from pgbaton._runtime.outcomes import Rules, check_rules
 from pgbaton.models import ClaimedJob
@@ -70,6 +72,7 @@ class Task(Generic[P, R]):
         timeout: timedelta | None,
         memory_limit: int | None,
         rules: Rules | None,
+        task_dedup_id: Callable[..., Any] | None = None,
     ) -> None:
         if isinstance(function, Task):
             raise TypeError(f"{function!r} is a task already: for another queue, call it from one")
@@ -84,12 +87,16 @@ class Task(Generic[P, R]):
         self.memory_limit = memory_limit
         self.rules = rules
         self._codec = codec
-        self._signature = inspect.signature(function)
+        self._signature = signature_of(function)
         for parameter in self._signature.parameters.values():
             if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
                 raise TypeError(f"{parameter} of {name} has no name that an argument could go by")
         self._key = key
         self._key_parts = names_for(key, self._signature.parameters, f"the key of {name}")
+        self._dedup = task_dedup_id
+        self._dedup_parts = names_for(
+            task_dedup_id, self._signature.parameters, f"the task_dedup_id of {name}"
+        )
         update_wrapper(self, function, updated=())
 
     def __repr__(self) -> str:
@@ -163,10 +170,19 @@ class Task(Generic[P, R]):
             BadArguments, TypeError: as enqueue.
         """
         given = self._signature.bind(*args, **kwargs).arguments
-        job = NewJob(payload=self._encoded(given), job_type=self.name)
+        encoded = {name: self._encoded(name, value) for name, value in given.items()}
+        job = NewJob(
+            payload={name: value for name, (value, _) in encoded.items()}, job_type=self.name
+        )
         if (key := self._key_of(given)) is not None:
             job["singleton_key"] = key
+        if self._dedup is not None:
+            own = self._made_of(self._dedup, self._dedup_parts, given, "task_dedup_id")
+            job["dedup_id"] = scoped(self.name, own)
         job.update(self.options)  # type: ignore[typeddict-item]
+        metadata = {name: extra for name, (_, extra) in encoded.items() if extra}
+        if metadata or HEADER in (job.get("headers") or ()):  # headers may be another job's
+            job["headers"] = {**dict(job.get("headers") or {}), HEADER: str(json_value(metadata))}
         return job
 
     def run(self, job: ClaimedJob) -> Any:
@@ -185,18 +201,19 @@ class Task(Generic[P, R]):
 
     def run_sync(self, job: ClaimedJob) -> Json:
         """`run` of a plain function."""
-        return self._result(self.function(**self.arguments(job.payload)))  # type: ignore[call-arg]
+        return self._result(self.function(**self.arguments(job.payload, job.headers)))  # type: ignore[call-arg]
 
     async def run_async(self, job: ClaimedJob) -> Json:
         """`run` of an `async def`."""
         function: Any = self.function
-        return self._result(await function(**self.arguments(job.payload)))
+        return self._result(await function(**self.arguments(job.payload, job.headers)))
 
-    def arguments(self, payload: Json) -> dict[str, Any]:
+    def arguments(self, payload: Json, headers: Mapping[str, str] | None = None) -> dict[str, Any]:
         """The arguments that a payload stands for.
 
         Args:
             payload (Json): of a job.
+            headers (Mapping[str, str]): of that job, for time zones and unset fields; default none.
 
         Returns:
             dict[str, Any]: by name; those that are left out have defaults.
@@ -216,7 +233,10 @@ class Task(Generic[P, R]):
         needed = [name for name, p in parameters.items() if p.default is p.empty]
         if missing := [name for name in needed if name not in payload]:
             raise BadArguments(f"{self.name} lacks the argument {', '.join(map(repr, missing))}")
-        return {name: self._decoded(name, value) for name, value in payload.items()}
+        metadata = metadata_of(headers)
+        return {
+            name: self._decoded(name, value, metadata.get(name)) for name, value in payload.items()
+        }
 
     def check(self) -> None:
         """Refuses what would only fail with the first job; a worker does it when it is told.
@@ -242,18 +262,15 @@ class Task(Generic[P, R]):
             ) from error
         return {name: hints.get(name, Any) for name in self._signature.parameters}
 
-    def _encoded(self, given: Mapping[str, Any]) -> dict[str, Json]:
-        return {name: self._encoded_one(name, value) for name, value in given.items()}
-
-    def _encoded_one(self, name: str, value: Any) -> Json:
+    def _encoded(self, name: str, value: Any) -> tuple[Json, Metadata]:
         try:
             return stored(self._codec, value, self._hints[name])
         except Exception as error:
             raise BadArguments(f"argument {name!r} of {self.name}: {error}") from error
 
-    def _decoded(self, name: str, value: Json) -> Any:
+    def _decoded(self, name: str, value: Json, metadata: Metadata | None) -> Any:
         try:
-            return self._codec.decode(value, self._hints[name])
+            return loaded(self._codec, value, self._hints[name], metadata)
         except Exception as error:
             raise BadArguments(f"argument {name!r} of {self.name}: {error}") from error
 
@@ -263,9 +280,14 @@ class Task(Generic[P, R]):
     def _key_of(self, given: Mapping[str, Any]) -> str | None:
         if self._key is None:
             return None
+        return self._made_of(self._key, self._key_parts, given, "key")
+
+    def _made_of(
+        self, make: Callable[..., Any], parts: list[str] | None, given: Mapping[str, Any], what: str
+    ) -> str | None:
         defaults = {name: p.default for name, p in self._signature.parameters.items()}
         known = {**defaults, **given}
-        return made_of(self._key, self._key_parts, known, f"the key of {self.name}")
+        return made_of(make, parts, known, f"the {what} of {self.name}")
 
 
 def task(
@@ -273,6 +295,7 @@ def task(
     name: str | None = None,
     *,
     key: Callable[..., str | int | UUID | None] | None = None,
+    task_dedup_id: Callable[..., str | int | UUID | None] | None = None,
     aliases: Iterable[str] = (),
     rules: Rules | None = None,
     process: bool = False,
@@ -292,6 +315,8 @@ def task(
             It is stored with the jobs: give it when you rename the function.
         key (Callable): makes the singleton_key of a job of those arguments that it names, for
             example `lambda order_id: f"order {order_id}"`; default none.
+        task_dedup_id (Callable): makes a dedup id in the same way. Unlike `dedup_id`, which all
+            tasks of a queue share, it is scoped to this task. Default none.
         aliases (Iterable[str]): earlier names; a worker takes their jobs too. Default none.
         rules (Mapping): what exceptions of the function mean, by type; as for Worker.handler.
         process (bool): run it in another process; as for Worker.handler. Default false.
@@ -319,9 +344,10 @@ def task(
     with argument("codec"):
         if not isinstance(codec, Codec | None):
             raise not_what_is_wanted(codec, "a Codec", "one of a subclass")
-    with argument("key"):
-        if key is not None:
-            check_function(key, "one that makes it of arguments, as lambda order_id: order_id")
+    for option, make in (("key", key), ("task_dedup_id", task_dedup_id)):
+        if make is not None:
+            with argument(option):
+                check_function(make, "one that makes it of arguments, as lambda order_id: order_id")
 
     def declare(function: Callable[P, R]) -> Task[P, R]:
         check_function(function, "one with a name" if name is None else "one")
@@ -339,9 +365,24 @@ def task(
             timeout,
             memory_limit,
             rules,
+            task_dedup_id,
         )
 
     return declare
+
+
+def signature_of(function: Callable[..., Any]) -> inspect.Signature:
+    """Without evaluating annotations, which since Python 3.14 may name what is not defined yet."""
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+
+        return inspect.signature(function, annotation_format=Format.FORWARDREF)
+    return inspect.signature(function)
+
+
+def scoped(task_name: str, dedup_id: str | None) -> str | None:
+    """A dedup id that no other task of the queue makes."""
+    return None if dedup_id is None else f"{json_value(task_name)}:{dedup_id}"
 
 
 def annotated(function: Any) -> Any:
@@ -363,7 +404,7 @@ def names_for(
     """
     if key is None:
         return []
-    parts = inspect.signature(key).parameters
+    parts = signature_of(key).parameters
     known = list(parameters)
     named = [name for name, part in parts.items() if part.kind is not part.VAR_KEYWORD]
     if unknown := [name for name in named if name not in known]:
