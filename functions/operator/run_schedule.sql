@@ -22,6 +22,7 @@ begin
             message = format('schedule "%s" does not exist', name),
             hint = 'pgbaton.list_schedules() shows those there are.';
     end if;
+    v_schedule.next_run_at := pgbaton._now();  -- for the job only
     v_schedule := pgbaton._enqueue_scheduled(v_schedule, pgbaton._now());
     if v_schedule.last_error is not null then
         raise exception using

@@ -165,6 +165,8 @@ insert into call values
 ('reset_fifo_key', 'operate', $$pgbaton.reset_fifo_key('theirs_fifo', 'a', 'x')$$, 'PB009'),
 ('create_schedule', 'operate', $$pgbaton.create_schedule('s', 'theirs', '* * * * *')$$, 'PB009'),
 ('create_schedule', 'operate', $$pgbaton.create_schedule('their schedule', 'mine', '* * * * *')$$, 'PB009'),
+('declare_schedule', 'enqueue', $$pgbaton.declare_schedule('s', 'theirs', '@daily')$$, 'PB009'),
+('declare_schedule', 'enqueue', $$pgbaton.declare_schedule('their schedule', 'mine', '@daily')$$, 'PB009'),
 ('pause_schedule', 'operate', $$pgbaton.pause_schedule('their schedule')$$, 'PB009'),
 ('drop_schedule', 'operate', $$pgbaton.drop_schedule('their schedule')$$, 'PB009'),
 ('list_schedules', 'operate', $$pgbaton.list_schedules()$$, ''),

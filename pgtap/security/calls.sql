@@ -11,7 +11,7 @@ from (
     ('producer', '{
         enqueue_job,enqueue_jobs,enqueue_batch,publish,subscribe,unsubscribe,list_subscriptions,job_id_of,two_phase_backoff,
         requires_key,enqueue_inbox_rows,note_enqueue_counts,spark_begin,spark_stage,spark_commit,spark_abort,spark_gc,
-        spark_run,spark_unended,spark_ranges,spark_outcomes,spark_report
+        spark_run,spark_unended,spark_ranges,spark_outcomes,spark_report,declare_schedule
     }'),
     ('worker', '{
         claim_job_batch,claimed_jobs,wait_for_jobs,start_jobs,report_progress,extend_leases,complete_job,complete_jobs,complete_claim,
@@ -66,7 +66,7 @@ insert into sample values
 ('', 'payload', '{}'), ('', 'payloads', '{1,2}'), ('', 'jobs', '[{}]'), ('', 'topic', 'news'), ('', 'topic_pattern', 'news.#'),
 ('', 'dedup_id', 'active'), ('', 'error_message', 'no'), ('', 'error_messages', '{no}'), ('', 'was_executing', 'true'),
 ('', 'enabled', 'true'), ('', 'role', 'pgbaton_worker'), ('^act_on_jobs$', 'action', 'retry'), ('', 'action', 'work'),
-('', 'filter', '{"queue": "q"}'), ('^create_schedule$', 'name', 's2'), ('', 'name', 's'),
+('', 'filter', '{"queue": "q"}'), ('^(create|declare)_schedule$', 'name', 's2'), ('', 'name', 's'),
 ('', 'cron', '0 1 * * *'), ('', 'ttl', '1 day'), ('', 'key', '{k}'), ('', 'prefix', '{}'), ('', 'after', '{}'), ('', 'until', '{}'),
 ('', 'run_id', 'run'), ('', 'parts', '1'), ('', 'part', '0'), ('', 'chunk_no', '1'), ('', 'attempt', '5a0f2c1e-0000-4000-8000-000000000001'),
 ('', 'attempts', '{}'), ('', 'expected', '0');

@@ -74,6 +74,7 @@ TYPES_IN = {("enqueue_job", "after"): "bigint[]"}
 
 RESULTS: dict[str, Any] = {
     "create_schedule": datetime,
+    "declare_schedule": timedelta,
     "pause_schedule": datetime,
     "two_phase_backoff": list[timedelta],
 }

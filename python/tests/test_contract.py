@@ -628,18 +628,23 @@ def let_go(client: Client) -> None:
 
 
 def schedule(client: Client) -> None:
-    first = client.create_schedule(
-        "report",
-        "mail",
-        "0 9 1 1 *",
-        time_zone="Asia/Tokyo",
-        payload={"what": "year"},
-        priority=30,
-        singleton_key="k",
-        job_type="report",
-        tags=["b", "a"],
-        missed_runs="skip",
-    )
+    options = {
+        "time_zone": "Asia/Tokyo",
+        "payload": {"what": "year"},
+        "priority": 30,
+        "singleton_key": "k",
+        "job_type": "report",
+        "tags": ["b", "a"],
+        "missed_runs": "skip",
+        "max_attempts": 2,
+        "retry_delay": "1 s",
+        "retry_backoff": True,
+        "backoff_schedule": ["2 s"],
+        "keys_if_undelivered": [["a"]],
+        "headers": {"a": "b"},
+    }
+    assert client.declare_schedule("report", "mail", "0 9 1 1 *", **options) <= timedelta(minutes=1)
+    first = client.create_schedule("report", "mail", "0 9 1 1 *", **options)
     at = first.astimezone(UTC)
     assert (at.month, at.day, at.hour, at.minute) == (1, 1, 0, 0)
     [info] = client.list_schedules()

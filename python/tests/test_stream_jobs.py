@@ -428,6 +428,7 @@ ENDS_NO_RUNNING_JOB = {
     "create_fifo_queue",
     "create_queue",
     "create_schedule",
+    "declare_schedule",
     "delete_dead_job",
     "delete_job",
     "delete_jobs",

@@ -90,6 +90,9 @@ create table pgbaton.schedule (
     last_job_id bigint,
     last_error text,
     created_at timestamptz not null,
+    options pgbaton.job_options,
+    definitions bigint[],
+    declared_at timestamptz,
     constraint schedule_missed_runs_check check (missed_runs in ('coalesce', 'skip', 'all'))
 );
 comment on table pgbaton.schedule is
@@ -111,6 +114,10 @@ comment on column pgbaton.schedule.last_run_at is 'When it last enqueued.';
 comment on column pgbaton.schedule.last_job_id is 'What it last enqueued.';
 comment on column pgbaton.schedule.last_error is 'Why it last could not.';
 comment on column pgbaton.schedule.created_at is 'When it was made.';
+comment on column pgbaton.schedule.options is 'Retry options and headers of each job.';
+comment on column pgbaton.schedule.definitions is 'Hashes of the declared definitions, the current one first.';
+comment on column pgbaton.schedule.declared_at is
+'When declare_schedule last confirmed the current definition; null for a schedule of create_schedule.';
 
 create sequence pgbaton.grant_seq as bigint;
 comment on sequence pgbaton.grant_seq is

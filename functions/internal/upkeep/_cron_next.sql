@@ -3,14 +3,19 @@ returns timestamptz
 language plpgsql immutable parallel safe
 as $$
 declare
+    v_every constant interval := pgbaton._cron_interval(cron);
+    v_zone constant text := pgbaton._cron_zone(time_zone);
     v_cron record;
-    v_clock constant timestamp := after at time zone time_zone;
+    v_clock constant timestamp := after at time zone v_zone;
     v_day date;
     v_hour integer;
     v_is_its_date boolean;
     v_is_its_weekday boolean;
     v_next timestamptz;
 begin
+    if v_every is not null then
+        return date_bin(v_every, after, timestamptz 'epoch') + v_every;
+    end if;
     v_cron := pgbaton._cron_parse(cron);
     for v_ahead in -1 .. 12000 loop
         v_day := v_clock::date + v_ahead;
@@ -22,11 +27,11 @@ begin
         foreach v_hour in array v_cron.hours loop
             -- No clock runs back by more than two hours.
             continue when v_day + make_time(v_hour, 0, 0) < v_clock - interval '3 hours';
-            exit when v_day + make_time(v_hour, 0, 0) > v_next at time zone time_zone + interval '2 hours';
+            exit when v_day + make_time(v_hour, 0, 0) > v_next at time zone v_zone + interval '2 hours';
             select least(v_next, min(i.instant)) into v_next
             from unnest(v_cron.minutes) as m (minute)
             cross join lateral pgbaton._instants(
-                v_day + make_time(v_hour, m.minute, 0), time_zone, v_cron.is_fixed
+                v_day + make_time(v_hour, m.minute, 0), v_zone, v_cron.is_fixed
             ) as i (instant)
             where i.instant > after;
         end loop;

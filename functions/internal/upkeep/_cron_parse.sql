@@ -5,7 +5,12 @@ create or replace function pgbaton._cron_parse(
 language plpgsql immutable parallel safe
 as $$
 declare
-    v_fields constant text[] := regexp_split_to_array(btrim(cron, E' \t'), E'[ \t]+');
+    v_macros constant jsonb := jsonb '{
+        "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@weekly": "0 0 * * 0",
+        "@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *"
+    }';
+    v_text constant text := btrim(cron, E' \t');
+    v_fields constant text[] := regexp_split_to_array(coalesce(v_macros ->> lower(v_text), v_text), E'[ \t]+');
 begin
     if cron is null or cardinality(v_fields) <> 5 then
         raise exception using

@@ -15,7 +15,7 @@ begin
             perform pgbaton._add_job(
                 v_schedule.last_job_id, v_queue,
                 pgbaton._lane_id(v_queue, schedule.priority, schedule.job_type, schedule.tags), null, schedule.payload,
-                schedule.singleton_key, null
+                schedule.singleton_key, pgbaton._scheduled_options(schedule)
             );
         end if;
         v_schedule.last_run_at := at;
@@ -30,4 +30,4 @@ end;
 $$;
 comment on function pgbaton._enqueue_scheduled(pgbaton.schedule, timestamptz) is
 'Enqueues a schedule''s job, unless the policy of its queue has one of its key queued already, and returns the
-schedule with what came of it.';
+schedule with what came of it. The job stands for next_run_at.';

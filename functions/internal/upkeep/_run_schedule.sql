@@ -7,10 +7,16 @@ declare
     v_runs bigint := 0;
 begin
     select s.* into strict v_schedule from pgbaton.schedule as s where s.name = _run_schedule.name;
+    if v_schedule.missed_runs = 'coalesce' then
+        v_schedule.next_run_at := pgbaton._cron_latest(
+            v_schedule.cron, v_schedule.time_zone, v_schedule.next_run_at, at
+        );
+    end if;
     while v_schedule.next_run_at <= at and v_runs < 1000 loop
         -- Later than a minute is missed.
         if v_schedule.missed_runs <> 'skip' or v_schedule.next_run_at > at - interval '1 minute' then
             v_runs := v_runs + 1;
+            v_schedule := pgbaton._enqueue_scheduled(v_schedule, at);
         end if;
         v_schedule.next_run_at := pgbaton._cron_next(
             v_schedule.cron, v_schedule.time_zone,
@@ -20,9 +26,6 @@ begin
                 else v_schedule.next_run_at
             end
         );
-    end loop;
-    for v_run in 1 .. v_runs loop
-        v_schedule := pgbaton._enqueue_scheduled(v_schedule, at);
     end loop;
     update pgbaton.schedule as s
     set next_run_at = v_schedule.next_run_at, last_run_at = v_schedule.last_run_at,

@@ -12,7 +12,7 @@ declare
 begin
     for v_schedule in
         select s.name, s.queue_id from pgbaton.schedule as s
-        where not s.is_paused and s.next_run_at <= at
+        where not s.is_paused and s.next_run_at <= at and s.declared_at is null
         -- Their keys are locked one by one until the end: in the order of all producers.
         order by s.queue_id, pgbaton._key_order(s.singleton_key), s.name
         for update skip locked

@@ -3,8 +3,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from datetime import datetime
+from collections.abc import Iterable, Mapping
+from datetime import datetime, timedelta
 
 from pgbaton._arguments import (
     DEFAULT,
@@ -14,12 +14,15 @@ from pgbaton._arguments import (
     JobSearch,
     Json,
     boolean,
+    header_texts,
     instant,
     integer,
     integers,
     interval,
+    intervals,
     job_filter,
     json_value,
+    key_paths,
     text,
     texts,
 )
@@ -603,6 +606,12 @@ class OperatorCalls(Caller):
         job_type: str | None = None,
         tags: Iterable[str] | None = None,
         missed_runs: str | None = None,
+        max_attempts: int | None = None,
+        retry_delay: Interval | None = None,
+        retry_backoff: bool | None = None,
+        backoff_schedule: Iterable[Interval] | None = None,
+        keys_if_undelivered: Iterable[Iterable[str]] | None = None,
+        headers: Mapping[str, str] | None = None,
     ) -> datetime:
         """Enqueues a job at the times of a cron expression; run_maintenance does the work.
 
@@ -613,7 +622,7 @@ class OperatorCalls(Caller):
             name (str): of the schedule.
             queue (str): where its jobs go.
             cron (str): minute, hour, day of month, month and weekday, for example
-                0 9 * * MON-FRI.
+                0 9 * * MON-FRI; or @daily and its relatives; or an interval, as @every 90m.
             time_zone (str): the zone of these times; default UTC.
             payload (Json): of each job, None is the JSON null; default {}.
             priority (int): of each job; default 100.
@@ -622,6 +631,12 @@ class OperatorCalls(Caller):
             tags (Iterable[str]): of each job; default {}.
             missed_runs (str): what becomes of times that passed without run_maintenance:
                 coalesce (one job for all), skip (none) or all (one each); default coalesce.
+            max_attempts (int): of each job; default the queue's.
+            retry_delay (timedelta): of each job; default the queue's.
+            retry_backoff (bool): of each job; default the queue's.
+            backoff_schedule (Iterable[timedelta]): of each job; default the queue's.
+            keys_if_undelivered (Iterable[Iterable[str]]): of each job; default none.
+            headers (Mapping[str, str]): of each job; default none.
 
         Returns:
             datetime: when it runs first.
@@ -643,6 +658,84 @@ class OperatorCalls(Caller):
             job_type=text(job_type),
             tags=texts(tags),
             missed_runs=text(missed_runs),
+            max_attempts=integer(max_attempts),
+            retry_delay=interval(retry_delay),
+            retry_backoff=boolean(retry_backoff),
+            backoff_schedule=intervals(backoff_schedule),
+            keys_if_undelivered=key_paths(keys_if_undelivered),
+            headers=header_texts(headers),
+        )
+        return answer
+
+    def declare_schedule(
+        self,
+        name: str,
+        queue: str,
+        cron: str,
+        time_zone: str | None = None,
+        payload: Json | Default = DEFAULT,
+        priority: int | None = None,
+        singleton_key: str | None = None,
+        job_type: str | None = None,
+        tags: Iterable[str] | None = None,
+        missed_runs: str | None = None,
+        max_attempts: int | None = None,
+        retry_delay: Interval | None = None,
+        retry_backoff: bool | None = None,
+        backoff_schedule: Iterable[Interval] | None = None,
+        keys_if_undelivered: Iterable[Iterable[str]] | None = None,
+        headers: Mapping[str, str] | None = None,
+    ) -> timedelta:
+        """Registers a schedule that is declared in code and enqueues its due jobs.
+
+        Workers call it for periodic tasks. The schedule runs only as long as the calls go on.
+
+        Args:
+            name (str): of the schedule.
+            queue (str): where its jobs go.
+            cron (str): minute, hour, day of month, month and weekday, for example
+                0 9 * * MON-FRI; or @daily and its relatives; or an interval, as @every 90m.
+            time_zone (str): the zone of these times; default UTC.
+            payload (Json): of each job, None is the JSON null; default {}.
+            priority (int): of each job; default 100.
+            singleton_key (str): of each job; required in a FIFO queue. Default none.
+            job_type (str): of each job; default ''.
+            tags (Iterable[str]): of each job; default {}.
+            missed_runs (str): what becomes of times that passed without a call:
+                coalesce (one job for all), skip (none) or all (one each); default coalesce.
+            max_attempts (int): of each job; default the queue's.
+            retry_delay (timedelta): of each job; default the queue's.
+            retry_backoff (bool): of each job; default the queue's.
+            backoff_schedule (Iterable[timedelta]): of each job; default the queue's.
+            keys_if_undelivered (Iterable[Iterable[str]]): of each job; default none.
+            headers (Mapping[str, str]): of each job; default none.
+
+        Returns:
+            timedelta: how long to wait before the next call, at most a minute.
+
+        Raises:
+            UnknownQueue, KeyRequired, TooManyLanes, PayloadTooLarge, NotPermitted: as
+                enqueue_job.
+            psycopg.errors.InvalidParameterValue: an argument is out of range, the time zone is
+                unknown or the expression never comes true.
+        """
+        answer: timedelta = self._value(
+            as_it_is,
+            "declare_schedule",
+            {"name": text(name), "queue": text(queue), "cron": text(cron)},
+            time_zone=text(time_zone),
+            payload=json_value(self._encoder.payload(payload, queue, job_type)),
+            priority=integer(priority),
+            singleton_key=text(singleton_key),
+            job_type=text(job_type),
+            tags=texts(tags),
+            missed_runs=text(missed_runs),
+            max_attempts=integer(max_attempts),
+            retry_delay=interval(retry_delay),
+            retry_backoff=boolean(retry_backoff),
+            backoff_schedule=intervals(backoff_schedule),
+            keys_if_undelivered=key_paths(keys_if_undelivered),
+            headers=header_texts(headers),
         )
         return answer
 

@@ -28,7 +28,9 @@ Name: TypeAlias = Annotated[str, typer.Argument(help="Name of the schedule.")]
 def create(
     name: Name,
     queue: Queue,
-    cron: Annotated[str, typer.Argument(help="'minute hour day month weekday'.")],
+    cron: Annotated[
+        str, typer.Argument(help="'minute hour day month weekday', @daily or '@every 90m'.")
+    ],
     payload: Annotated[
         str | None, typer.Argument(help="JSON, @file, or - for stdin.", show_default="{}")
     ] = None,

@@ -249,6 +249,10 @@ RECIPES: dict[str, dict[str, str]] = {
         "": "select pgbaton.create_schedule('schedule of ' || %(queue)s, %(queue)s, '0 0 2 1 *',"
         " singleton_key => 'next')"
     },
+    "declare_schedule": {
+        "": "select pgbaton.declare_schedule('declared for ' || %(queue)s, %(queue)s, '0 0 29 2 *',"
+        " singleton_key => 'next')"
+    },
     "drop_schedule": {"": "select pgbaton.drop_schedule('schedule of ' || %(queue)s)"},
     "pause_schedule": {"": "select pgbaton.pause_schedule('schedule of ' || %(queue)s)"},
     "delete_dead_job": {"": "select pgbaton.delete_dead_job(%(dead)s)"},

@@ -414,6 +414,7 @@ NOT_COUNTED = {
     "unsubscribe": "a setting",
     "unregister_worker": "once in the life of a worker",
     "wait_for_subscriptions": "wait_for_jobs with another filter",
+    "declare_schedule": "once a minute, and at the times of its schedule",
     "take_lease_failures": "once a minute",
 }
 QUICK = (

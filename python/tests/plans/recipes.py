@@ -112,6 +112,7 @@ FUNCTIONS = {
     "kv_delete": Call("select * from pgbaton.kv_delete('{kv,1}')"),
     "list_dead_jobs": Call("select * from pgbaton.list_dead_jobs('s', 50)", 50),
     "list_schedules": Call("select * from pgbaton.list_schedules()"),
+    "declare_schedule": Call("select * from pgbaton.declare_schedule('s3', 'other', '@daily')"),
     "pause_schedule": Call("select * from pgbaton.pause_schedule('nightly')"),
     "purge_dead_jobs": Call(
         "select * from pgbaton.purge_dead_jobs('other')", DEAD_OF.format("other")

@@ -41,7 +41,12 @@ KEPT_FOR_LONGER = {
     ("key_block", "ended_at"),
 }
 """Retention counts from there: such rows go as much later as the clock was ahead."""
-HARMLESS = {("permit", "free_at"), ("key_start", "last_at"), ("job", "waits_since")}
+HARMLESS = {
+    ("schedule", "declared_at"),
+    ("permit", "free_at"),
+    ("key_start", "last_at"),
+    ("job", "waits_since"),
+}
 """One that is ahead counts as past (test_r02_...), or bounds a debounce later than it would."""
 ONLY_SHOWN = {
     ("audit", "at"),

@@ -133,6 +133,10 @@ PRODUCING: dict[str, Callable[[Stranger], None]] = {
     "enqueue_batch": simply(
         f"select pgbaton.enqueue_batch('q', '{{1}}', array[%(key)s], {LABELS})"
     ),
+    "declare_schedule": simply(
+        f"select pgbaton.declare_schedule(%(key)s, 'q', '@yearly',"
+        f" singleton_key => %(key)s, {LABELS})"
+    ),
     "publish": simply(f"select pgbaton.publish('topic', '1', %(key)s, {LABELS})"),
     "subscribe": simply("select pgbaton.subscribe('q', 'of.' || %(n)s || %(labels)s)"),
     "unsubscribe": simply("select pgbaton.unsubscribe('q', 'of.' || %(n)s || %(labels)s)"),

@@ -36,6 +36,7 @@ NEVER = {
         "run_maintenance recover_stale_jobs",
     "another role's queues: test_a_grant_wakes": "grant_queue revoke_queue",
     "leases only: test_a_shorter_lease_wakes": "update_queue",
+    "it enqueues as run_schedule does, which is tried": "declare_schedule",
     "limits, in test_limits.py": "set_queue_limits",
     "it was claimable before: test_a_job_that_changes_its_lane_is_not_missed": "change_priority",
     "test_order_that_is_given_up_wakes, since it waits for open producers": "set_fifo_mode",

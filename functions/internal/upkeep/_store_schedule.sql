@@ -1,0 +1,35 @@
+create or replace function pgbaton._store_schedule(wanted pgbaton.schedule, action text)
+returns pgbaton.schedule
+language plpgsql volatile
+as $$
+declare
+    v_allowed constant integer[] := pgbaton._allowed_queues(action);
+    v_stored pgbaton.schedule;
+begin
+    insert into pgbaton.schedule as s
+    select (wanted).*
+    on conflict on constraint schedule_pkey do update
+    set queue_id = excluded.queue_id, cron = excluded.cron, time_zone = excluded.time_zone,
+        payload = excluded.payload, priority = excluded.priority, singleton_key = excluded.singleton_key,
+        job_type = excluded.job_type, tags = excluded.tags, missed_runs = excluded.missed_runs,
+        -- What is due stays due when the times are the same: a deployment makes its schedules again.
+        next_run_at = case
+            when s.cron = excluded.cron and s.time_zone = excluded.time_zone then s.next_run_at
+            else excluded.next_run_at
+        end,
+        options = excluded.options, definitions = excluded.definitions, declared_at = excluded.declared_at,
+        last_error = null
+    where (v_allowed is null or s.queue_id = any (v_allowed)) and (action = 'operate' or s.declared_at is not null)
+    returning s.* into v_stored;
+    if not found then
+        raise exception using
+            errcode = 'PB009',
+            message = format('schedule "%s" is not one of yours', wanted.name),
+            hint = 'Names of schedules are the same for all queues: choose another one.';
+    end if;
+    return v_stored;
+end;
+$$;
+comment on function pgbaton._store_schedule(pgbaton.schedule, text) is
+'Inserts or replaces a schedule. Replacing takes the right to the action on its queue, and only operators replace a
+schedule of create_schedule. Raises PB009.';

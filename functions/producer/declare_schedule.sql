@@ -1,0 +1,82 @@
+create or replace function pgbaton.declare_schedule(
+    name text,
+    queue text,
+    cron text,
+    time_zone text default 'UTC',
+    payload jsonb default '{}',
+    priority integer default 100,
+    singleton_key text default null,
+    job_type text default '',
+    tags text[] default '{}',
+    missed_runs text default 'coalesce',
+    max_attempts integer default null,
+    retry_delay interval default null,
+    retry_backoff boolean default null,
+    backoff_schedule interval[] default null,
+    keys_if_undelivered jsonb default null,
+    headers jsonb default null
+)
+returns interval
+language plpgsql volatile security definer
+set search_path = pg_catalog, pg_temp
+set intervalstyle = 'postgres'
+as $$
+declare
+    v_queue constant pgbaton.queue := pgbaton._enter_queue(queue);
+    v_allowed constant integer[] := pgbaton._allowed_queues('enqueue');
+    v_now constant timestamptz := pgbaton._now();
+    v_options constant pgbaton.job_options := pgbaton._job_options(
+        max_attempts, retry_delay, retry_backoff, backoff_schedule, keys_if_undelivered, headers
+    );
+    v_definition constant bigint := hashtextextended(
+        row(queue, cron, time_zone, payload, priority, singleton_key, job_type, tags, missed_runs, v_options)::text, 0
+    );
+    v_schedule pgbaton.schedule;
+    v_new pgbaton.schedule;
+begin
+    select s.* into v_schedule from pgbaton.schedule as s
+    where s.name = declare_schedule.name and (v_allowed is null or s.queue_id = any (v_allowed));
+    if found then
+        if v_schedule.declared_at is null then
+            return interval '1 minute';
+        end if;
+        select s.* into v_schedule from pgbaton.schedule as s
+        where s.name = declare_schedule.name and s.declared_at is not null
+        for update skip locked;
+        if not found then
+            return interval '1 second';
+        end if;
+    end if;
+    if v_definition = v_schedule.definitions[1] then
+        update pgbaton.schedule as s set declared_at = v_now
+        where s.name = v_schedule.name and abs(extract(epoch from v_now - s.declared_at)) > 30;
+    elsif v_schedule.name is null or v_definition <> all (v_schedule.definitions)
+        or abs(extract(epoch from v_now - v_schedule.declared_at)) > 180
+    then
+        -- New times continue where the old ones stopped, so none is lost or repeated.
+        v_new := pgbaton._new_schedule(
+            name, v_queue, cron, time_zone, payload, priority, singleton_key, job_type, tags, missed_runs, v_options,
+            greatest(least(v_now, v_schedule.next_run_at - interval '1 microsecond'), v_schedule.last_run_at)
+        );
+        v_new.definitions := (v_definition || array_remove(v_schedule.definitions, v_definition))[:20];
+        v_new.declared_at := v_now;
+        v_schedule := pgbaton._store_schedule(v_new, 'enqueue');
+    end if;
+    if v_schedule.queue_id <> v_queue.id then
+        return interval '1 minute';
+    end if;
+    return pgbaton._run_declared_schedule(v_schedule, v_now);
+end;
+$$;
+comment on function pgbaton.declare_schedule(
+    text, text, text, text, jsonb, integer, text, text, text[], text, integer, interval, boolean, interval[], jsonb,
+    jsonb
+) is
+'Registers a schedule that is declared in code, enqueues its due jobs, and returns the wait before the next call,
+at most a minute. The arguments are those of create_schedule. Any number of processes may call it, each in its own
+transaction; each time gets one job. run_maintenance does not run such a schedule, so it stops when the calls do.
+
+A new definition replaces the current one at once. One of the 19 before it returns only when the current one has not
+been declared for three minutes, so old workers do not undo a rolling deploy. A schedule of the same name from
+create_schedule takes precedence, and a pause is kept.
+Raises PB001, PB005, PB009, PB010, PB011, 22004 or 22023.';

@@ -1,0 +1,49 @@
+"""Workers that declare one schedule concurrently enqueue one job for each time."""
+
+from datetime import timedelta
+
+import pytest
+
+DECLARE = "select pgbaton.declare_schedule('s', 'q', '@every 10s', singleton_key => 'k')"
+COUNT = "select count(*) from pgbaton.jobs"
+
+
+@pytest.fixture(autouse=True)
+def queue(db, clock):
+    db.rows("select pgbaton.create_fifo_queue('q')")
+
+
+def test_the_first_declarations_make_one_schedule(db, open_session):
+    db.begin()
+    wait = db.one(DECLARE)
+    second = open_session().start(DECLARE).until_blocked(db)
+    db.commit()
+    assert second.one() == wait
+    assert db.one("select count(*) from pgbaton.list_schedules()") == 1
+
+
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_a_due_time_gets_one_job(db, open_session, clock, end):
+    other = open_session()
+    other.never_waits()
+    db.one(DECLARE)
+    clock.advance("10 s")
+    db.begin()
+    db.one(DECLARE)
+    assert other.one(DECLARE) == timedelta(seconds=1)
+    db.end(end)
+    other.one(DECLARE)
+    assert db.one(COUNT) == 1
+
+
+def test_an_open_producer_of_the_key_only_delays_it(db, open_session, clock):
+    producer = open_session()
+    db.one(DECLARE)
+    clock.advance("10 s")
+    producer.begin()
+    producer.enqueue("q", "k")
+    assert db.one(DECLARE) == timedelta(seconds=5)
+    producer.commit()
+    db.one(DECLARE)
+    assert db.one(COUNT) == 2
+    assert db.one("select last_error from pgbaton.list_schedules()") is None
