@@ -18,19 +18,23 @@ set jit = off
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._enter_queue(queue);
-    v_lane_id constant integer := pgbaton._lane_id(v_queue, priority, job_type, tags);
-    v_run_at constant timestamptz := pgbaton._check_run_at(run_at, null);
-    v_options constant pgbaton.job_options := case
-        when headers is not null then pgbaton._job_options(null, null, null, null, null, headers)
-    end;
+    v_request pgbaton.enqueue_request;  -- what all jobs share
 begin
+    v_request.priority := priority;
+    v_request.job_type := job_type;
+    v_request.tags := tags;
+    v_request.run_at := run_at;
+    v_request.headers := headers;
+    v_request.on_failed := 'wait';
+    v_request := pgbaton._check_request(v_queue, v_request, ordinal => 1);
     perform pgbaton._check_batch(v_queue, payloads, singleton_keys);
     if cardinality(payloads) = 0 then
         return;
     end if;
     return query select * from pgbaton._add_jobs(
         v_queue, payloads, singleton_keys, null, null,
-        case when headers is not null then array_fill(v_options, array[cardinality(payloads)]) end, v_lane_id, v_run_at
+        case when headers is not null then array_fill(v_request.options, array[cardinality(payloads)]) end,
+        v_request.lane_id, v_request.due_at
     );
 end;
 $$;

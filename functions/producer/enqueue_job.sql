@@ -29,6 +29,9 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+    v_queue pgbaton.queue;
+    v_request pgbaton.enqueue_request;
+    v_new_id bigint;
     v_job_id bigint;
 begin
     if num_nonnulls(
@@ -40,23 +43,26 @@ begin
             return v_job_id;
         end if;
     end if;
-    if on_duplicate = 'replace' or num_nonnulls(debounce, max_wait) > 0 then
-        return pgbaton._enqueue_replacing(
-            queue, payload, priority, singleton_key, job_type, tags, run_at, delay, pgbaton._job_options(
-                max_attempts, retry_delay, retry_backoff, backoff_schedule, keys_if_undelivered, headers
-            ), dedup_id, on_duplicate, after is not null, debounce, max_wait
-        );
+    v_queue := pgbaton._enter_queue(queue);
+    v_request := pgbaton._check_request(v_queue, row(
+        payload, priority, singleton_key, job_type, tags, run_at, delay, max_attempts, retry_delay, retry_backoff,
+        backoff_schedule, keys_if_undelivered, dedup_id, on_duplicate, headers, after, on_failed, debounce, max_wait,
+        null, null, null, null
+    ), ordinal => null);
+    if on_duplicate = 'replace' then
+        v_job_id := (pgbaton._place_requests(v_queue, array[v_request]))[1].job_id;
+        if v_job_id is null then
+            perform pgbaton._refuse_queued(v_queue, singleton_key, pgbaton._queued_job(v_queue, singleton_key));
+        end if;
+        return v_job_id;
     end if;
-    if after is not null or on_failed is distinct from 'wait' then
-        return pgbaton._enqueue_after(
-            queue, payload, priority, singleton_key, job_type, tags, run_at, delay, max_attempts, retry_delay,
-            retry_backoff, backoff_schedule, keys_if_undelivered, dedup_id, on_duplicate, headers, after, on_failed
-        );
+    v_new_id := nextval('pgbaton.job_id_seq');
+    v_job_id := pgbaton._add_request(v_queue, v_request, v_new_id);
+    if v_request.after is not null and v_job_id = v_new_id then
+        perform pgbaton._require_parents(v_request.after);
+        perform pgbaton._add_edges(v_job_id, v_request.after, on_failed, v_request.run_at);
     end if;
-    return pgbaton._enqueue_job(
-        queue, payload, priority, singleton_key, job_type, tags, run_at, delay, max_attempts, retry_delay,
-        retry_backoff, backoff_schedule, keys_if_undelivered, dedup_id, on_duplicate, headers
-    );
+    return v_job_id;
 end;
 $$;
 comment on function pgbaton.enqueue_job(

@@ -12,35 +12,38 @@ set intervalstyle = 'postgres'
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._enter_queue(queue);
+    v_requests pgbaton.enqueue_request[];
     v_all record;  -- the jobs as parallel arrays
     v_new record;  -- those that are not duplicates
     v_is_new boolean[];
     v_new_ids bigint[];
     v_outcomes pgbaton.enqueue_outcome[];
+    v_outcome pgbaton.enqueue_outcome;
 begin
     perform pgbaton._check_job_list(jobs);
-    select * into v_all from pgbaton._parse_jobs(v_queue, jobs);
-    if v_all.payloads is null then
+    v_requests := pgbaton._parse_requests(v_queue, jobs);
+    if v_requests is null then
         return;
     end if;
+    select
+        array_agg(r.payload) as payloads, array_agg(r.singleton_key) as singleton_keys,
+        array_agg(r.dedup_id) as dedup_ids, array_agg(r.on_duplicate) as on_duplicates,
+        count(r.after) > 0 as has_dependencies
+    into v_all
+    from unnest(v_requests) as r;
     perform pgbaton._check_batch(v_queue, v_all.payloads, v_all.singleton_keys);
-    if v_all.debounces is not null then
-        return query select * from unnest(pgbaton._replace_jobs(
-            v_queue, v_all.payloads, v_all.singleton_keys, v_all.lane_ids, v_all.run_ats, v_all.options,
-            v_all.dedup_ids, v_all.on_duplicates, v_all.debounces, v_all.max_waits, v_all.waits
-        ));
+    if 'replace' = any (v_all.on_duplicates) then
+        return query select * from unnest(pgbaton._place_requests(v_queue, v_requests));
         return;
     end if;
     v_is_new := pgbaton._register_dedup_ids(v_queue, v_all.dedup_ids, v_all.on_duplicates);
 
     select
-        array_agg(u.payload) as payloads, array_agg(u.singleton_key) as singleton_keys,
-        array_agg(u.lane_id) as lane_ids, array_agg(u.run_at) as run_ats,
-        array_agg(row(u.a, u.b, u.c, u.d, u.e, u.f)::pgbaton.job_options) as options
+        array_agg(r.payload) as payloads, array_agg(r.singleton_key) as singleton_keys,
+        array_agg(r.lane_id) as lane_ids, array_agg(r.due_at) as run_ats, array_agg(r.options) as options
     into v_new
-    from unnest(v_all.payloads, v_all.singleton_keys, v_all.lane_ids, v_all.run_ats, v_is_new, v_all.options)
-        as u (payload, singleton_key, lane_id, run_at, is_new, a, b, c, d, e, f)
-    where u.is_new;
+    from unnest(v_requests) with ordinality as r
+    where v_is_new[r.ordinality];
 
     v_new_ids := array(
         select i.id from pgbaton._add_jobs(
@@ -51,12 +54,17 @@ begin
     if v_queue.policy = 'standard' and array_remove(v_all.dedup_ids, null) <> '{}' then
         perform pgbaton._separate_jobs(v_new_ids);
     end if;
-    if v_all.waits is null then
+    if not v_all.has_dependencies then
         return query select * from pgbaton._outcomes(v_queue, v_all.dedup_ids, v_is_new, v_new_ids);
         return;
     end if;
     v_outcomes := array(select o from pgbaton._outcomes(v_queue, v_all.dedup_ids, v_is_new, v_new_ids) as o);
-    perform pgbaton._add_edges_of(v_all.waits, v_outcomes);
+    v_new_ids := array_remove(v_new_ids, null);
+    foreach v_outcome in array v_outcomes loop
+        if v_outcome.outcome = 'enqueued' and (v_requests[v_outcome.ordinal]).after is not null then
+            perform pgbaton._add_dependencies(v_requests[v_outcome.ordinal], v_outcome.ordinal, v_outcomes, v_new_ids);
+        end if;
+    end loop;
     return query select * from unnest(v_outcomes);
 end;
 $$;

@@ -3,7 +3,14 @@ returns void
 language plpgsql immutable parallel safe
 as $$
 declare
-    v_unknown record;
+    v_kinds constant jsonb := '{
+        "payload": "any", "priority": "integer", "singleton_key": "any", "job_type": "any", "tags": "texts",
+        "run_at": "instant", "delay": "duration", "max_attempts": "integer", "retry_delay": "duration",
+        "retry_backoff": "boolean", "backoff_schedule": "durations", "keys_if_undelivered": "any", "dedup_id": "any",
+        "on_duplicate": "text", "headers": "any", "after": "ids", "on_failed": "text", "debounce": "duration",
+        "max_wait": "duration", "after_ordinals": "ids"
+    }'::jsonb;
+    v_wrong record;
     v_other bigint;  -- place of what is no object
 begin
     if jsonb_typeof(jobs) = 'array' then
@@ -18,22 +25,48 @@ begin
             message = 'jobs is not an array of objects' || coalesce(': job ' || v_other || ' is none', ''),
             hint = 'Pass for example [{"payload": {"order": 1}, "singleton_key": "a"}].';
     end if;
-    select k.key, e.ordinal into v_unknown
+    select k.key, f.kind, f.value, e.ordinal into v_wrong
     from jsonb_array_elements(jobs) with ordinality as e (job, ordinal)
-    cross join lateral jsonb_object_keys(e.job) as k (key)
-    where k.key <> all (array[
-        'payload', 'priority', 'singleton_key', 'job_type', 'tags', 'run_at', 'delay', 'max_attempts', 'retry_delay',
-        'retry_backoff', 'backoff_schedule', 'keys_if_undelivered', 'dedup_id', 'on_duplicate',
-        'headers', 'after', 'after_ordinals', 'on_failed', 'debounce', 'max_wait'
-    ])
+    cross join lateral jsonb_object_keys(e.job) with ordinality as k (key, ordinal)
+    cross join lateral (select v_kinds ->> k.key as kind, e.job -> k.key as value offset 0) as f
+    where f.kind is null or f.kind <> 'any' and jsonb_typeof(f.value) <> 'null' and case
+        when f.kind in ('integer', 'duration') then jsonb_typeof(f.value) not in ('number', 'string')
+        when f.kind = 'boolean' then jsonb_typeof(f.value) in ('array', 'object')
+        -- 20300101 is a date. A Unix time is not.
+        when f.kind = 'instant' then jsonb_typeof(f.value) <> 'string' and f.value::text !~ '^[0-9]{6,8}$'
+        when f.kind in ('texts', 'durations') then case jsonb_typeof(f.value)
+            when 'array' then jsonb_path_exists(f.value, 'strict $[*] ? (@.type() == "array")')
+            when 'string' then f.value #>> '{}' not like '%{%'  -- not an array literal
+            else true
+        end
+        -- Clients without 64-bit integers send ids as strings.
+        when f.kind = 'ids' then jsonb_typeof(f.value) <> 'array' or jsonb_path_exists(
+            f.value, 'strict $[*] ? (@.type() == "boolean" || @.type() == "array" || @.type() == "object")'
+        )
+        else jsonb_typeof(f.value) <> 'string'
+    end
+    order by f.kind is not null, e.ordinal, k.ordinal
     limit 1;
-    if found then
+    if found and v_wrong.kind is null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('job %s has the unknown key "%s"', v_unknown.ordinal, v_unknown.key),
+            message = format('job %s has the unknown key "%s"', v_wrong.ordinal, v_wrong.key),
             hint = 'The keys are the parameters of pgbaton.enqueue_job() but queue, and after_ordinals.';
+    elsif found then
+        raise exception using
+            errcode = 'invalid_parameter_value',
+            message = format('job %s has %s as %s', v_wrong.ordinal, left(v_wrong.value::text, 60), v_wrong.key),
+            hint = 'Pass ' || case v_wrong.kind
+                when 'integer' then 'a whole number, without quotes.'
+                when 'boolean' then 'true or false.'
+                when 'texts' then 'a list of texts, such as ["a", "b"].'
+                when 'durations' then 'a list of durations, such as ["1 second", "1 minute"].'
+                when 'ids' then 'a list of numbers, such as [17, 18].'
+                when 'instant' then 'an instant as text, such as "2030-01-01T00:00:00Z".'
+                when 'duration' then 'a duration as text, such as "90 seconds".'
+                else 'a text, in quotes.'
+            end;
     end if;
-    perform pgbaton._check_job_fields(jobs);
 end;
 $$;
 comment on function pgbaton._check_job_list(jsonb) is

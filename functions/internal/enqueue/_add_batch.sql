@@ -32,12 +32,7 @@ begin
         select unnest(v_ids), v_now, v_day, _add_batch.lane_id, unnest(payloads);
     else
         insert into pgbaton.job (id, created_at, day, lane_id, singleton_key, options, payload)
-        select
-            u.id, v_now, v_day, coalesce(u.lane_id, _add_batch.lane_id), u.singleton_key,
-            case when options is not null then pgbaton._job_options(
-                (u.option).max_attempts, (u.option).retry_delay, (u.option).retry_backoff, (u.option).backoff_schedule,
-                (u.option).keys_if_undelivered, (u.option).headers
-            ) end, u.payload
+        select u.id, v_now, v_day, coalesce(u.lane_id, _add_batch.lane_id), u.singleton_key, u.option, u.payload
         from (
             select
                 unnest(v_ids) as id, unnest(lane_ids) as lane_id, unnest(v_keys) as singleton_key,

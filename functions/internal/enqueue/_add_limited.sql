@@ -17,22 +17,16 @@ declare
 begin
     perform pgbaton._lock_keys(queue.id, coalesce(singleton_keys, array[null::text]));
     for v_job in
-        select u.* from unnest(payloads, singleton_keys, lane_ids, run_ats, options)
-        with ordinality as u (
-            payload, singleton_key, lane_id, run_at,
-            max_attempts, retry_delay, retry_backoff, backoff_schedule, keys_if_undelivered, headers, ordinal
-        )
-        order by u.ordinal
+        select
+            unnest(payloads) as payload, unnest(singleton_keys) as singleton_key, unnest(lane_ids) as lane_id,
+            unnest(run_ats) as run_at, unnest(options) as options
     loop
         v_job_id := null;
         if pgbaton._queued_job(queue, v_job.singleton_key) is null then
             v_job_id := nextval('pgbaton.job_id_seq');
             perform pgbaton._add_job(
                 v_job_id, queue, coalesce(v_job.lane_id, lane_id), coalesce(v_job.run_at, run_at), v_job.payload,
-                v_job.singleton_key, pgbaton._job_options(
-                    v_job.max_attempts, v_job.retry_delay, v_job.retry_backoff, v_job.backoff_schedule,
-                    v_job.keys_if_undelivered, v_job.headers
-                )
+                v_job.singleton_key, v_job.options
             );
         end if;
         return next v_job_id;

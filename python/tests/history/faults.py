@@ -319,19 +319,19 @@ FAULTS = [
     ),
     Fault(
         "the producer's id of a job is not looked at",
-        "_enqueue_job",
-        (("if dedup_id is not null then", "if false then"),),
+        "_add_request",
+        (("if request.dedup_id is not null then", "if false then"),),
         "an_enqueue_is_repeated",
     ),
     Fault(
         "a job that replaces another one does not get its key",
-        "_take_place",
+        "_inherit_place",
         (("v_span.held_key := place.held_key;", ""),),
         "machine",
     ),
     Fault(
         "a job that is replaced goes nowhere, and the other one to the end of the line",
-        "_place_job",
+        "_place_request",
         (("if v_place.lo is not null then", "if false then"),),
         "a_replaced_job_leaves_its_place",
     ),
@@ -343,11 +343,12 @@ FAULTS = [
     ),
     Fault(
         "a job is put off without a bound",
-        "_take_place",
+        "_inherit_place",
         (
             (
-                "least(pgbaton._after(v_now, debounce), pgbaton._after(v_since, max_wait))",
-                "pgbaton._after(v_now, debounce)",
+                "least(pgbaton._after(v_now, request.debounce),"
+                " pgbaton._after(v_since, request.max_wait))",
+                "pgbaton._after(v_now, request.debounce)",
             ),
         ),
         "machine",

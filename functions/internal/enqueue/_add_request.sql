@@ -1,0 +1,31 @@
+create or replace function pgbaton._add_request(queue pgbaton.queue, request pgbaton.enqueue_request, job_id bigint)
+returns bigint
+language plpgsql volatile
+as $$
+declare
+    v_earlier_id bigint;
+begin
+    if request.dedup_id is not null then
+        v_earlier_id := pgbaton._register_dedup_id(queue, request.dedup_id, job_id, request.on_duplicate);
+        if v_earlier_id <> job_id then
+            return v_earlier_id;
+        end if;
+    end if;
+    if queue.policy in ('short', 'stately', 'exclusive') then
+        v_earlier_id := pgbaton._queued_job(queue, request.singleton_key);
+        if v_earlier_id is not null and request.on_duplicate <> 'skip' then
+            perform pgbaton._refuse_queued(queue, request.singleton_key, v_earlier_id);
+        elsif v_earlier_id is not null then
+            delete from pgbaton.dedup as d where d.queue_id = queue.id and d.job_id = _add_request.job_id;
+            return v_earlier_id;
+        end if;
+    end if;
+    perform pgbaton._add_job(
+        job_id, queue, request.lane_id, request.due_at, request.payload, request.singleton_key, request.options
+    );
+    return job_id;
+end;
+$$;
+comment on function pgbaton._add_request(pgbaton.queue, pgbaton.enqueue_request, bigint) is
+'Adds a checked request as job_id and returns that, or the id of the earlier job if it is skipped as a duplicate. The
+caller adds its dependencies. Raises PB006 or 40001.';

@@ -1,0 +1,38 @@
+create or replace function pgbaton._place_request(
+    queue pgbaton.queue, request pgbaton.enqueue_request, known_id bigint, out job_id bigint, out outcome text
+)
+language plpgsql volatile
+as $$
+declare
+    v_may_replace constant boolean := request.on_duplicate is not distinct from 'replace';
+    v_taken constant pgbaton.span[] := pgbaton._take_replaced(queue, request.singleton_key, known_id, v_may_replace);
+    v_place pgbaton.span;
+begin
+    if v_taken is null then
+        outcome := format('rejected: the policy %s allows no further job of this key', queue.policy);
+        return;
+    end if;
+    job_id := nextval('pgbaton.job_id_seq');
+    select s.* into v_place from unnest(v_taken) as s
+    where queue.policy = 'standard' or s.singleton_key = coalesce(request.singleton_key, '');
+    perform pgbaton._end_replaced(
+        array(select s::pgbaton.span from unnest(v_taken) as s where s.lo is distinct from v_place.lo), job_id
+    );
+    outcome := case
+        when cardinality(v_taken) > 0 then 'replaced'
+        when v_may_replace and pgbaton._is_behind(queue, request.singleton_key, known_id) then 'behind'
+        else 'enqueued'
+    end;
+    if v_place.lo is not null then
+        perform pgbaton._inherit_place(v_place, job_id, request);
+    else
+        perform pgbaton._add_job(
+            job_id, queue, request.lane_id, coalesce(request.due_at, pgbaton._after(pgbaton._now(), request.debounce)),
+            request.payload, request.singleton_key, request.options
+        );
+    end if;
+end;
+$$;
+comment on function pgbaton._place_request(pgbaton.queue, pgbaton.enqueue_request, bigint) is
+'Adds one job, which was checked, in the place of the one that it replaces, else at the end of its line. known_id: the
+earlier job of its dedup id. Of another key than that one it goes to the end of its own. No id when it is rejected.';

@@ -1,0 +1,26 @@
+-- The type in which the enqueue functions pass a job.
+create type pgbaton.enqueue_request as (
+    payload jsonb,
+    priority integer,
+    singleton_key text,
+    job_type text,
+    tags text[],
+    run_at timestamptz,
+    delay interval,
+    max_attempts integer,
+    retry_delay interval,
+    retry_backoff boolean,
+    backoff_schedule interval[],
+    keys_if_undelivered jsonb,
+    dedup_id text,
+    on_duplicate text,
+    headers jsonb,
+    after bigint[],
+    on_failed text,
+    debounce interval,
+    max_wait interval,
+    after_ordinals integer[],
+    lane_id integer,
+    due_at timestamptz,
+    options pgbaton.job_options
+);
