@@ -11,9 +11,8 @@ begin
     values (v_queue.id, singleton_key, pgbaton._now())
     on conflict on constraint paused_key_pkey do nothing;
     if found then
-        -- So that a claim under an older snapshot notices: see _enter_queue. Whoever gets the key from now on, or has
-        -- it in an open transaction, is set aside by the claim that meets it.
-        update pgbaton.queue as q set is_paused = q.is_paused where q.id = v_queue.id;
+        perform pgbaton._note_pause();
+        -- A later holder, or one that is locked now, is set aside by the claim that meets it.
         if pgbaton._is_read_committed() then
             v_holder := (pgbaton._holder(v_queue.id, singleton_key)).lo;
             update only pgbaton.span as s set ready = false, run_at = null

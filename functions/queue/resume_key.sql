@@ -24,6 +24,8 @@ begin
             perform pgbaton._release_keys(array[v_queue.id], array[singleton_key]);
         end if;
         perform pgbaton._audit('resume_key', queue, null, singleton_key, null);
+    elsif not pgbaton._is_read_committed() then
+        perform pgbaton._require_pauses_seen(array[v_queue.id], array[singleton_key]);
     end if;
 end;
 $$;

@@ -25,6 +25,10 @@ comment on column pgbaton.baton_release.singleton_key is
 comment on column pgbaton.baton_release.parent_id is 'The job that others wait for; null: none.';
 comment on column pgbaton.baton_release.blockers is 'Identifies the rows of deferred_release that this row stands for.';
 
+create sequence pgbaton.pause_xid_seq as bigint;
+comment on sequence pgbaton.pause_xid_seq is
+'The highest id of a transaction that paused a key. A sequence, so that every snapshot reads its current value.';
+
 create table pgbaton.paused_key (
     queue_id integer not null references pgbaton.queue (id),
     singleton_key text not null,

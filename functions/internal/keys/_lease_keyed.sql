@@ -7,6 +7,10 @@ as $$
 declare
     v_aside record;  -- where those would run whose key may have several
 begin
+    if not pgbaton._is_read_committed() then
+        perform pgbaton._require_pauses_seen(array_agg(s.queue_id), array_agg(s.held_key))
+        from only pgbaton.span as s where s.lo = any (los);
+    end if;
     if limited_ids is null then
         spans := pgbaton._lease_in_order(los, worker_id, lease_token, at, lease, null);
         return;

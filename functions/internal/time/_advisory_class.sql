@@ -13,6 +13,7 @@ as $$
         when 'queue drain' then 8  -- a change of the queue is waiting for workers, so claims skip the queue
         when 'unseen key' then 9  -- replaces a row of key_lock that the producer's snapshot cannot see
         when 'inbox part' then 10  -- partitions of the same number that are not sorted by key
+        when 'key pause' then 11  -- held only while pause_xid_seq is raised
         else name::integer  -- raises; a null class would silently lock nothing
     end
 $$;

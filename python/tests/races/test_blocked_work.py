@@ -121,3 +121,21 @@ def test_a_claim_passes_paused_keys_once(db, sound, paused_first, reads_per_key)
     db.rows("select pgbaton.resume_key('q', unnest(%s::text[]))", keys)
     assert sorted(db.claim("q", 300)) == jobs[:300]
     sound()
+
+
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_an_open_cancellation_hides_at_most_its_span(db, open_session, sound, end):
+    db.rows("select pgbaton.create_queue('q')")
+    jobs = db.enqueue_batch("q", 200)
+    operator = open_session()
+    operator.begin()
+    operator.rows("select pgbaton.cancel_jobs(job_ids => %s)", [jobs[100]])
+    db.never_waits()
+    during = db.claim("q", 200)
+    assert jobs[100] not in during
+    assert len(during) >= 200 - 64
+    operator.end(end)
+    if end == "commit":
+        del jobs[100]
+    assert sorted([*during, *db.claim("q", 200)]) == jobs
+    sound()

@@ -187,3 +187,18 @@ def test_two_runs_sorted_by_stripe_do_not_deadlock(db, open_session):
     one.rows(insert, keys[5:], "a")
     one.commit()
     assert waiting.refusal() is None
+
+
+def test_writers_whose_dedup_ids_cross_later_do_not_deadlock(db, open_session):
+    insert = "insert into pgbaton.enqueue_inbox (queue, dedup_id) values ('mail', %s)"
+    one, two = open_session(), open_session()
+    one.begin()
+    one.rows(insert, "a")
+    two.begin()
+    waiting = two.start(insert, "b").until_blocked(one)
+    one.rows(insert, "b")
+    one.commit()
+    waiting.rows()
+    two.rows(insert, "a")
+    two.commit()
+    assert len(db.claim("mail")) == 2
