@@ -98,6 +98,6 @@ test-lowest: tools $(VENV)/.dev ## run a focused set of tests with the lowest ve
 	@$(pip) uv
 	$(VENV)/bin/uv venv --quiet --clear --python $(PY) build/lowest
 	$(VENV)/bin/uv pip install --quiet --python build/lowest --resolution lowest-direct -r pyproject.toml \
-		--extra demo --extra django --extra otel --group lowest -e . \
+		--extra demo --extra django --extra otel --extra reload --group lowest -e . \
 		$$(grep -o $(LOWEST_TOOLS:%=-e '^%==[^ ]*') $(LOCK))
 	build/lowest/bin/python -m pytest -m "not proof" -W ignore::DeprecationWarning $(addprefix python/tests/,$(LOWEST_TESTS))

@@ -11,7 +11,8 @@ import signal
 import socket
 import sys
 import threading
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
 from types import ModuleType
@@ -32,19 +33,21 @@ from pgbaton._arguments import (
     word,
 )
 from pgbaton._codec import Encode, check_coder
+from pgbaton._connecting import Dsn, is_dsn_function
+from pgbaton._runtime.batches import BatchFunction
 from pgbaton._runtime.coding import Coding, Decode
-from pgbaton._runtime.engine import POLL, Engine, Handlers
-from pgbaton._runtime.health import answering
+from pgbaton._runtime.handlers import Handlers
 from pgbaton._runtime.hooks import (
     Failure,
     Hooks,
-    Life,
     as_context_manager,
     is_asynchronous,
 )
+from pgbaton._runtime.lifecycle import resident_memory
 from pgbaton._runtime.outcomes import Cancelled, Fail, Retry, Rules, Snooze, check_rules
 from pgbaton._runtime.running import Handler, RunningJob, current_job
 from pgbaton._runtime.settings import Counts, Settings
+from pgbaton._runtime.supervisor import Supervisor
 from pgbaton.tasks import Task, can_be_found
 
 __all__ = [
@@ -67,11 +70,12 @@ class Worker:
     """Claims jobs and runs handlers for them until it is stopped.
 
     Args:
-        dsn (str): connection string or URL; default what `run` is given, else libpq's environment
-            (PGHOST, PGDATABASE, PGSERVICE, ...).
+        dsn (str | Callable[[], str]): connection string or URL, or a function that returns one for
+            each new connection; default what `run` is given, else libpq's environment (PGHOST,
+            PGDATABASE, PGSERVICE, ...).
         worker_id (str): name of the worker, 1 to 255 bytes, not used by another one at the same
             time; default host, process and a random part.
-        capacity (int): jobs it holds at once; default 10.
+        capacity (int): jobs it runs at once; default 10.
         queue_capacity (Mapping[str, int]): a separate capacity for each of these queues, so that
             its jobs and those of other queues do not hold each other up. Such a queue has two
             more connections and a separate worker_id, `WORKER_ID QUEUE`. Default none.
@@ -79,16 +83,16 @@ class Worker:
         tags (Iterable[str]): only jobs that carry all of them; default {}.
         lease (timedelta): how long a claim holds a job; it is extended while a handler runs.
             Default: the queue's.
-        listen (bool): be woken by notifications; default true. Through PgBouncer pass false, or
-            listen_dsn.
+        listen (bool): be woken by notifications; default true. Behind a transaction pooler it
+            polls, unless it has a listen_dsn.
         listen_dsn (str): a direct way to the server, to listen there; default dsn.
         poll_every (timedelta): how often to look for work without being woken; default 30
             seconds, 1 second when it does not listen.
         shutdown_timeout (timedelta): how long handlers may go on after a stop; default 30
             seconds.
         maintenance (bool): call run_maintenance every minute; default true.
-        call_timeout (timedelta): the statement_timeout of its calls, unless the dsn, role or
-            database has one, and not through a pooler; default 5 minutes.
+        call_timeout (timedelta): how long a call may take before it is given up and repeated,
+            unless the dsn, role or database has a statement_timeout; default 5 minutes.
         keep_stacks (bool): keep the traceback of a handler that failed, up to 8,000 characters,
             for job_attempts; default true.
         create_queues (bool): make queues of handlers that are not there, as create_queue does
@@ -100,11 +104,19 @@ class Worker:
             `job.payload`; hooks find the payload as it is stored. What it raises fails the attempt
             as a CodecError; Fail, Retry and Snooze mean what they mean in a handler. For handlers
             of a process both have to be functions of a module. Default: as it is stored.
+        key_batch_size (int): consecutive jobs of a FIFO key to claim at once. They run in order
+            and take one unit of capacity. Default 1.
+        max_jobs (int): after claiming so many jobs, finish them and end the run with
+            `needs_restart` set; default unlimited.
+        max_memory (int): the same when the process has more bytes of resident memory after a job
+            (Linux); a handler's process above it is replaced. Default unlimited.
+        max_hung_threads (int): how many handlers that outlive their timeout or lease are replaced;
+            with one more, /healthz fails. Default: the capacity.
     """
 
     def __init__(
         self,
-        dsn: str | None = None,
+        dsn: Dsn | None = None,
         *,
         worker_id: str | None = None,
         capacity: int = 10,
@@ -113,7 +125,7 @@ class Worker:
         tags: Iterable[str] = (),
         lease: Interval | None = None,
         listen: bool = True,
-        listen_dsn: str | None = None,
+        listen_dsn: Dsn | None = None,
         poll_every: timedelta | None = None,
         shutdown_timeout: timedelta = timedelta(seconds=30),
         maintenance: bool = True,
@@ -122,10 +134,19 @@ class Worker:
         create_queues: bool = False,
         encode: Encode | None = None,
         decode: Decode | None = None,
+        key_batch_size: int = 1,
+        max_jobs: int | None = None,
+        max_memory: int | None = None,
+        max_hung_threads: int | None = None,
     ) -> None:
         own = _capacities(queue_capacity)
-        _check_words(dsn=dsn, worker_id=worker_id, listen_dsn=listen_dsn)
-        _check_numbers(capacity=capacity, batch_size=batch_size)
+        _check_dsns(dsn=dsn, listen_dsn=listen_dsn)
+        _check_words(worker_id=worker_id)
+        _check_numbers(capacity=capacity, batch_size=batch_size, key_batch_size=key_batch_size)
+        _check_bounds(1, key_batch_size=key_batch_size, max_jobs=max_jobs, max_memory=max_memory)
+        _check_bounds(0, max_hung_threads=max_hung_threads)
+        if max_memory is not None and not resident_memory():
+            raise ValueError("max_memory needs /proc, which this system lacks: pass max_jobs")
         _check_durations(shutdown_timeout=shutdown_timeout, call_timeout=call_timeout)
         if poll_every is not None:
             _check_durations(poll_every=poll_every)
@@ -149,27 +170,40 @@ class Worker:
         self._is_named = worker_id is not None
         self._pid = os.getpid()
         self._dsn = dsn
-        self._capacity = capacity
-        self._queue_capacity = own
-        self._create_queues = create_queues
-        self._batch_size = batch_size
-        self._tags = own_tags
-        self._lease = lease
         self._listens = listen
-        self._listen_dsn = listen_dsn
-        self._poll_every = poll_every
-        self._shutdown_timeout = shutdown_timeout
-        self._maintenance = maintenance
-        self._call_timeout = call_timeout
-        self._keep_stacks = keep_stacks
+        self._settings = Settings(
+            dsn=dsn or "",
+            worker_id=self.worker_id,
+            capacity=capacity,
+            queue_capacity=own,
+            batch_size=batch_size,
+            tags=own_tags,
+            lease=lease,
+            listen_dsn=listen_dsn,
+            poll_every=poll_every or timedelta(seconds=30 if listen else 1),
+            shutdown_timeout=shutdown_timeout,
+            maintenance=maintenance,
+            call_timeout=call_timeout,
+            keep_stacks=keep_stacks,
+            create_queues=create_queues,
+            key_batch_size=key_batch_size,
+            max_jobs=max_jobs,
+            max_memory=max_memory,
+            max_hung_threads=max_hung_threads,
+        )
         self._handlers = Handlers()
         self._added: list[Callable[..., Any]] = []
         self._hooks = Hooks()
-        self._engines: list[Engine] = []
-        self._is_stopping = False
-        self._loop: asyncio.AbstractEventLoop | None = None  # of the last run
-        self._early_stops: list[bool] = []  # before the first
+        self._supervisor: Supervisor | None = None  # while it runs
+        self._has_run = False
+        self._needs_restart = False
+        self._early_stops: list[bool] = []  # before the first run
         self._switch = threading.RLock()  # from a signal's handler too
+
+    @property
+    def needs_restart(self) -> bool:
+        """Whether the last run ended because of max_jobs or max_memory, and was no burst."""
+        return self._needs_restart
 
     def handler(
         self,
@@ -222,6 +256,53 @@ class Worker:
             kind = kind_of(function, process)
             handler = Handler(function, kind, timeout, memory_limit, rules)
             self._handlers.add(queue, job_type, self._coding.around(handler))
+            return function
+
+        return register
+
+    def batch_handler(
+        self,
+        queue: str,
+        job_type: str | None = None,
+        *,
+        max_size: int | None = None,
+        timeout: timedelta | None = None,
+        rules: Rules | None = None,
+    ) -> Callable[[Function], Function]:
+        """Decorates a function that is called with a list of jobs, at most one of each FIFO key.
+
+        It returns None, or a dict by job id: an exception there counts as raised for that job,
+        any other value is its result, and jobs left out are completed. What it raises counts for
+        all. An `async def` runs in the event loop, another function in a thread.
+
+        Args:
+            queue (str): where from.
+            job_type (str): only these; default those that no other handler takes.
+            max_size (int): jobs in a list at most; default all of a claim, which the worker's
+                capacity and batch_size bound.
+            timeout (timedelta): how long a call may run; default for ever.
+            rules (Mapping): what exceptions mean, as for `handler`; default none.
+
+        Returns:
+            Callable: the decorator, which gives back the function as it is.
+
+        Raises:
+            ValueError: there is such a handler already, or max_size is below 1.
+            TypeError: the function cannot be run in that way.
+        """
+        word(queue)
+        text(job_type)
+        _check_bounds(1, max_size=max_size)
+        check_duration(timeout)
+        check_rules(rules)
+
+        def register(function: Function) -> Function:
+            check_function(function, "one that takes a list of RunningJob")
+            if isinstance(function, Task):
+                raise not_what_is_wanted(function, "a handler", "it to Worker.add")
+            call, kind = BatchFunction(function, self._coding), kind_of(function, False)
+            size = max_size or self._settings.batch_size
+            self._handlers.add(queue, job_type, Handler(call, kind, timeout, None, rules, size))
             return function
 
         return register
@@ -329,7 +410,7 @@ class Worker:
         return make
 
     def run(
-        self, dsn: str | None = None, *, burst: bool = False, health: str | None = None
+        self, dsn: Dsn | None = None, *, burst: bool = False, health: str | None = None
     ) -> Counts:
         """Works until it is stopped: by `stop`, SIGTERM or SIGINT, the second one at once.
 
@@ -354,7 +435,7 @@ class Worker:
         return asyncio.run(self._run_with_signals(dsn, burst, health))
 
     async def run_async(
-        self, dsn: str | None = None, *, burst: bool = False, health: str | None = None
+        self, dsn: Dsn | None = None, *, burst: bool = False, health: str | None = None
     ) -> Counts:
         """The same as `run` as part of your event loop; signals are yours then.
 
@@ -376,56 +457,25 @@ class Worker:
             ValueError: there is no handler, none for a queue of queue_capacity, or it runs already.
             RuntimeError: the process of a handler imports the program that calls this.
         """
-        _check_words(dsn=dsn, health=health)
+        _check_dsns(dsn=dsn)
+        _check_words(health=health)
         _check_switches(burst=burst)
         check_program()
         self._enter_process()
-        if self._engines:
-            raise ValueError(f"worker {self.worker_id} runs already")
-        settings = self._settings(dsn or self._dsn or "", burst)
-        self._start(self._make_engines(settings))
+        settings = self._settings_of_run(dsn or self._dsn or "", burst)
+        with self._switch:
+            if self._supervisor is not None:
+                raise ValueError(f"worker {self.worker_id} runs already")
+            self._supervisor = supervisor = Supervisor(settings, self._handlers, self._hooks)
+            self._has_run = True
+            while self._early_stops:
+                self.stop(self._early_stops.pop())
         try:
-            async with answering(health, self._is_ready):
-                return await self._run_engines(settings)
+            return await supervisor.run(health)
         finally:
             with self._switch:
-                self._engines = []
-
-    def _start(self, engines: list[Engine]) -> None:
-        with self._switch:
-            self._loop, self._is_stopping = asyncio.get_running_loop(), False
-            self._engines = engines
-            early_stops, self._early_stops = self._early_stops, []
-        for now in early_stops:
-            self._stop_engines(now)
-
-    async def _run_engines(self, settings: Settings) -> Counts:
-        """Once; a burst with several until none finds anything, since they enqueue for others."""
-        total = Counts()
-        while True:
-            await run_together(self._engines)
-            done = sum((engine.counts for engine in self._engines), Counts())
-            total += done
-            if len(self._engines) == 1 or self._is_stopping or done == Counts():
-                return total
-            self._engines = self._make_engines(settings)
-
-    def _make_engines(self, settings: Settings) -> list[Engine]:
-        """One for each queue with a capacity of its own, and one for the others."""
-        queues = self._handlers.queues
-        if not_handled := sorted(self._queue_capacity.keys() - queues):
-            raise ValueError(f"queue_capacity names {', '.join(not_handled)}: there is no handler")
-        life = Life(self._hooks.lifespan) if self._hooks.lifespan else None
-        parts = [
-            (replace(settings, worker_id=f"{self.worker_id} {queue}", capacity=own), [queue])
-            for queue, own in self._queue_capacity.items()
-        ]
-        if shared := [queue for queue in queues if queue not in self._queue_capacity]:
-            parts.insert(0, (settings, shared))
-        return [Engine(how, self._handlers.of(own), self._hooks, life) for how, own in parts]
-
-    def _is_ready(self) -> bool:
-        return all(engine.is_ready for engine in self._engines)
+                self._supervisor = None
+                self._needs_restart = supervisor.needs_restart
 
     def stop(self, now: bool = False) -> None:
         """Ends a running worker, from any thread: it claims no more and lets handlers end.
@@ -437,86 +487,54 @@ class Worker:
         Args:
             now (bool): without waiting for handlers; default false.
         """
-        with self._switch:  # its loop is not closed meanwhile
-            if self._loop is None:
+        with self._switch:
+            if self._supervisor is not None:
+                self._supervisor.stop(now)
+            elif not self._has_run:
                 self._early_stops.append(now)
-            elif self._engines:
-                self._loop.call_soon_threadsafe(self._stop_engines, now)
-
-    def _stop_engines(self, now: bool) -> None:
-        self._is_stopping = True
-        for engine in self._engines:
-            engine.stop(now)
 
     def _enter_process(self) -> None:
         """In a forked process this is another worker than the parent's."""
         if self._pid == os.getpid():
             return
-        self._pid, self._engines, self._loop = os.getpid(), [], None
+        self._pid, self._supervisor, self._has_run = os.getpid(), None, False
         self._switch = threading.RLock()
         if not self._is_named:
             self.worker_id = default_worker_id()
 
-    async def _run_with_signals(self, dsn: str | None, burst: bool, health: str | None) -> Counts:
+    async def _run_with_signals(self, dsn: Dsn | None, burst: bool, health: str | None) -> Counts:
         loop = asyncio.get_running_loop()
         signals = [signal.SIGTERM, signal.SIGINT]
         if threading.current_thread() is not threading.main_thread():
             signals = []  # Python hands them to the main thread only
         before = {number: signal.getsignal(number) for number in signals}
         for number in signals:
-            loop.add_signal_handler(number, self.stop)
+            try:
+                loop.add_signal_handler(number, self.stop)
+            except NotImplementedError:  # Windows
+                signal.signal(number, lambda *_: self.stop())
         try:
             return await self.run_async(dsn, burst=burst, health=health)
         finally:
             for number, handler in before.items():
-                loop.remove_signal_handler(number)  # which sets what Python begins with
+                with suppress(NotImplementedError):
+                    loop.remove_signal_handler(number)  # which sets what Python begins with
                 if handler is not None:  # one that is not Python's
                     signal.signal(number, handler)
 
-    def _settings(self, dsn: str, burst: bool) -> Settings:
+    def _settings_of_run(self, dsn: Dsn, burst: bool) -> Settings:
         if not self._handlers.queues:
             raise ValueError(
                 "a worker needs a handler: decorate one with @worker.handler(queue), or"
                 " add tasks to it"
             )
-        listen_dsn = (self._listen_dsn or dsn) if self._listens else None
-        slow = timedelta(seconds=30) if self._listens else POLL
-        return Settings(
-            dsn=dsn,
-            worker_id=self.worker_id,
-            capacity=self._capacity,
-            batch_size=self._batch_size,
-            tags=self._tags,
-            lease=self._lease,
-            listen_dsn=listen_dsn,
-            poll_every=self._poll_every or slow,
-            shutdown_timeout=self._shutdown_timeout,
-            maintenance=self._maintenance,
-            call_timeout=self._call_timeout,
-            keep_stacks=self._keep_stacks,
-            create_queues=self._create_queues,
-            burst=burst,
+        settings = self._settings
+        if not_handled := sorted(settings.queue_capacity.keys() - self._handlers.queues):
+            raise ValueError(f"queue_capacity names {', '.join(not_handled)}: there is no handler")
+        listen_dsn = (settings.listen_dsn or dsn) if self._listens else None
+        return replace(
+            settings, dsn=dsn, worker_id=self.worker_id, listen_dsn=listen_dsn, burst=burst
         )
-
-
-async def run_together(engines: Sequence[Engine]) -> None:
-    """Until all have ended; when one breaks, the others are stopped."""
-    if len(engines) == 1:
-        await engines[0].run()
-        return
-    tasks = [asyncio.create_task(engine.run()) for engine in engines]
-    try:
-        _, going = await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
-        for engine in engines if going else ():
-            engine.stop()
-        await asyncio.wait(tasks)
-    except asyncio.CancelledError:
-        for task in tasks:
-            task.cancel()
-        await asyncio.wait(tasks)
-        raise
-    for task in tasks:
-        task.result()
 
 
 def _capacities(given: Mapping[str, int] | None) -> dict[str, int]:
@@ -533,6 +551,18 @@ def _check_words(**given: str | None) -> None:
     for name, value in given.items():
         with argument(name):
             text(value)
+
+
+def _check_dsns(**given: Any) -> None:
+    _check_words(**{name: dsn for name, dsn in given.items() if not is_dsn_function(dsn)})
+
+
+def _check_bounds(least: int, **given: int | None) -> None:
+    for name, value in given.items():
+        with argument(name):
+            integer(value)
+        if value is not None and value < least:
+            raise ValueError(f"{name} is {value}: pass at least {least}")
 
 
 def _check_numbers(**given: int) -> None:

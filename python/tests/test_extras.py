@@ -22,6 +22,10 @@ ENTRANCES = {
     "spark": ("import pgbaton.spark", ["pyspark", "pyarrow"]),
     "django": ("import pgbaton.django", ["django"]),
     "demo": ("from pgbaton.cli import app; app(['demo'])", ["pyspark"]),
+    "reload": (
+        "from pgbaton.cli import app; app(['worker', 'run', 'a:b', '--reload'])",
+        ["watchfiles"],
+    ),
 }
 # Nothing of theirs is imported: PostgreSQL is looked for, tracing is done where there is some.
 NOT_ENTERED = {"embedded", "otel"}

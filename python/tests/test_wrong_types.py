@@ -313,6 +313,10 @@ WORKERS_OWN: dict[str, list[Any]] = {
     "create_queues": ["yes", None],
     "encode": CODERS,
     "decode": CODERS,
+    "key_batch_size": [*INTEGERS, None],
+    "max_jobs": INTEGERS,
+    "max_memory": INTEGERS,
+    "max_hung_threads": INTEGERS,
 }
 CLIENTS_OWN: dict[str, list[Any]] = {
     "dsn": TEXTS,

@@ -205,7 +205,9 @@ async def _execute(
             statement = _calls.statement(function, tuple(given))
             await cursor.execute(statement, given, binary=True)
             rows = await cursor.fetchall()  # first: in a pipeline it is what waits for the answer
-            return [column.name for column in cursor.description or ()], rows
+            result = cursor.pgresult  # cursor.description would look up each column's type
+            assert result is not None
+            return [(result.fname(n) or b"").decode() for n in range(result.nfields)], rows
         except psycopg.Error as error:
             ours = typed(error)
             if ours is error:

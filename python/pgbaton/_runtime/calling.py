@@ -12,12 +12,14 @@ from pgbaton._runtime.outcomes import (
     Completed,
     Failed,
     Outcome,
+    Released,
     Stopped,
     of_error,
     of_result,
 )
 from pgbaton._runtime.running import CURRENT, Run
 from pgbaton._runtime.tracing import consuming
+from pgbaton.models import UnreadableJson
 
 
 def run_sync(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLoop) -> Outcome:
@@ -74,7 +76,7 @@ def called_within(
 
 async def run_async(run: Run, around: Sequence[Around]) -> Outcome:
     """Raises what a tracer does, and when it is interrupted before it began."""
-    with consuming(run.job) as note:
+    with consuming(run) as note:
         outcome = await awaited(run, around)
         note(outcome)
         return outcome
@@ -84,6 +86,8 @@ async def awaited(run: Run, around: Sequence[Around]) -> Outcome:
     CURRENT.set(run.job)
     result = None
     try:
+        if not around:
+            return of_result(await run.handler.function(run.job))
         async with AsyncExitStack() as stack:
             await enter_async(stack, around, run.job)
             result = await run.handler.function(run.job)
@@ -92,3 +96,14 @@ async def awaited(run: Run, around: Sequence[Around]) -> Outcome:
         return of_error(error) if run.cancel_reason is None else Stopped()
     except BaseException as error:  # SystemExit would end the loop
         return of_error(error, run.handler.rules)
+
+
+def outcome_without_call(run: Run) -> Outcome | None:
+    """The outcome of a job whose handler must not start; None if it may."""
+    if run.cancel_reason == "cancelled":
+        return Stopped()
+    if run.cancel_reason is not None or run.is_paused:
+        return Released()
+    if isinstance(run.job.payload, UnreadableJson):  # no attempt would change that
+        return Failed(str(run.job.payload), is_permanent=True)
+    return None

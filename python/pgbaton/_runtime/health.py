@@ -3,20 +3,28 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
+from typing import NamedTuple
 
 LONGEST_REQUEST = 5.0
 """Seconds."""
 
 
+class Health(NamedTuple):
+    is_live: bool
+    is_ready: bool
+
+
 @asynccontextmanager
-async def answering(address: str | None, is_ready: Callable[[], bool]) -> AsyncIterator[None]:
+async def answering(
+    address: str | None, check: Callable[[], Awaitable[Health]]
+) -> AsyncIterator[None]:
     """Answers over HTTP meanwhile, from the event loop: a loop that is stuck does not answer.
 
     Args:
         address (str): host:port; without a host, of all addresses of the machine.
-        is_ready: whether the worker has its database and takes jobs.
+        check: asks the worker.
     """
     if address is None:
         yield
@@ -28,7 +36,7 @@ async def answering(address: str | None, is_ready: Callable[[], bool]) -> AsyncI
                 request = await reader.readline()
                 while (await reader.readline()).strip():  # an answer before the end is a reset
                     pass
-                writer.write(answer(request, is_ready))
+                writer.write(answer(request, await check()))
                 await writer.drain()
         writer.close()
 
@@ -50,14 +58,16 @@ def parts_of(address: str) -> tuple[str | None, int]:
     return host.strip("[]") or None, int(port)
 
 
-def answer(request: bytes, is_ready: Callable[[], bool]) -> bytes:
+def answer(request: bytes, health: Health) -> bytes:
     method, _, rest = request.partition(b" ")
     path = rest.partition(b" ")[0].partition(b"?")[0]
     if method not in (b"GET", b"HEAD"):
         status, text = "405 Method Not Allowed", "GET"
-    elif path == b"/healthz":
+    elif path == b"/healthz" and health.is_live:
         status, text = "200 OK", "ok"
-    elif path == b"/readyz" and is_ready():
+    elif path == b"/healthz":
+        status, text = "503 Service Unavailable", "handlers hang"
+    elif path == b"/readyz" and health.is_ready:
         status, text = "200 OK", "ready"
     elif path == b"/readyz":
         status, text = "503 Service Unavailable", "not ready"

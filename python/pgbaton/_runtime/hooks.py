@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
-from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Sequence
 from contextlib import (
     AbstractAsyncContextManager,
     AbstractContextManager,
@@ -19,6 +19,7 @@ from functools import partial
 from types import TracebackType
 from typing import Any, TypeAlias
 
+from pgbaton._async.client import AsyncClient
 from pgbaton._runtime.running import RunningJob
 
 log = logging.getLogger("pgbaton.worker")
@@ -44,6 +45,8 @@ class Failure:
 
 
 Observer: TypeAlias = Callable[[Failure], Any]
+Timer: TypeAlias = Callable[[AsyncClient], Awaitable[float]]
+"""Awaited before the first claim, and again after the seconds that it returns."""
 
 
 @dataclass(eq=False)
@@ -55,6 +58,7 @@ class Hooks:
     on_failed_for_good: list[Observer] = field(default_factory=list)
     lifespan: Lifespan | None = None
     at_thread_end: list[Callable[[], object]] = field(default_factory=list)
+    timers: list[Timer] = field(default_factory=list)
 
     def observers_of(self, failure: Failure) -> list[Observer]:
         return [*self.on_error, *(self.on_failed_for_good if failure.is_final else ())]
@@ -146,32 +150,25 @@ async def _caught(work: Coroutine[Any, Any, Any]) -> tuple[Any, BaseException | 
 
 
 class Life:
-    """What lives as long as a worker runs: entered and left in one task, as some things must.
-
-    The engines of a worker share it: it begins with the first and ends with the last.
-    """
+    """What lives as long as a worker runs: entered and left in one task, as some things must."""
 
     def __init__(self, make: Lifespan) -> None:
         self._make = make
-        self._users = 0
         self._is_over = asyncio.Event()
         self._state: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
         self._task: asyncio.Task[None] | None = None
 
     async def begin(self) -> Any:
         """Returns what handlers are given."""
-        self._users += 1
-        if self._task is None:
-            self._task = asyncio.create_task(self._live())
+        self._task = asyncio.create_task(self._live())
         await asyncio.wait([self._task, self._state], return_when=asyncio.FIRST_COMPLETED)
         if not self._state.done():
             self._task.result()
         return self._state.result()
 
     async def end(self, seconds: float) -> None:
-        """Leaves it, if nobody else uses it; what takes longer is interrupted."""
-        self._users -= 1
-        if self._users > 0 or self._task is None:
+        """Leaves it; what takes longer is interrupted."""
+        if self._task is None:
             return
         self._is_over.set()
         if not self._state.done():  # it has not begun yet

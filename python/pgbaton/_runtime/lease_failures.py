@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
 
 import psycopg
 
 from pgbaton._listening.waiting import happens
-from pgbaton.models import ClaimedJob
+from pgbaton._runtime.context import Context
+from pgbaton._runtime.observers import Observers
+from pgbaton._runtime.outcomes import Failed
+from pgbaton._runtime.running import FIELDS, Run, RunningJob
 
 log = logging.getLogger("pgbaton.worker")
 
@@ -20,15 +22,13 @@ POLL_SECONDS = 60.0
 
 
 class LeaseFailures:
-    """Passes each job that `take` returns to `report`."""
+    """Passes them to the observers."""
 
-    def __init__(
-        self,
-        take: Callable[[], Awaitable[list[ClaimedJob]]],
-        report: Callable[[ClaimedJob], None],
-    ) -> None:
-        self._take = take
-        self._report = report
+    def __init__(self, context: Context, queues: list[str], observers: Observers) -> None:
+        context.database.on_notice = self.on_notice
+        self._context = context
+        self._queues = queues
+        self._observers = observers
         self._noticed = asyncio.Event()
         self._lock = asyncio.Lock()
 
@@ -45,9 +45,23 @@ class LeaseFailures:
         """Reports all there are. After an error they stay in the database for the next time."""
         async with self._lock:
             self._noticed.clear()
-            try:
-                while jobs := await self._take():
-                    for job in jobs:
-                        self._report(job)
-            except psycopg.Error as error:  # claims report a missing queue or database
-                log.debug("take_lease_failures failed: %s", error)
+            for queue in self._queues:
+                try:
+                    await self._drain(queue)
+                except psycopg.Error as error:  # claims report a missing queue or database
+                    log.debug("take_lease_failures failed: %s", error)
+
+    async def finish(self) -> None:
+        """Reports those that this worker's calls caused, and takes no more."""
+        if self._noticed.is_set() or self._context.settings.burst:
+            await self.drain()
+        await self._lock.acquire()
+
+    async def _drain(self, queue: str) -> None:
+        context, settings = self._context, self._context.settings
+        take = context.database.client.take_lease_failures
+        while jobs := await take([queue], context.handlers.job_types(queue), settings.tags):
+            for job in jobs:
+                handler = context.handlers.find(job)
+                run = Run(RunningJob(*FIELDS(job)), handler, context.app.state, settings.worker_id)
+                self._observers.tell(run.job, Failed("its worker lost the lease"), is_final=True)

@@ -21,6 +21,7 @@ from pgbaton._arguments import (
     result_value,
 )
 from pgbaton._json_text import JsonText
+from pgbaton._tracing import type_name
 
 log = logging.getLogger("pgbaton.worker")
 
@@ -105,6 +106,7 @@ class Failed:
     retry_in: Interval | None = None
     report: str = ""
     error: BaseException | None = field(default=None, compare=False, repr=False)
+    error_type: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,9 +119,6 @@ class Released:
 @dataclass(frozen=True, slots=True)
 class Stopped:
     """The handler was interrupted, or stopped because it was asked to."""
-
-    message: str = ""
-    """What it raised when it was asked to stop, if it did."""
 
 
 Outcome = Completed | Failed | Released | Stopped
@@ -145,7 +144,7 @@ def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
     report = ""
     if not isinstance(error, Retry):
         report = cleaned("".join(traceback.format_exception(error)[-30:]))
-    return Failed(message_of(error), permanent, retry_in, report, error)
+    return Failed(message_of(error), permanent, retry_in, report, error, type_name(type(error)))
 
 
 def check_rules(rules: Rules | None) -> None:

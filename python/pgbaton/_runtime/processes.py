@@ -17,6 +17,7 @@ from multiprocessing.connection import Connection
 from threading import Lock, Thread
 from typing import Any
 
+from pgbaton._runtime.lifecycle import resident_memory
 from pgbaton._runtime.outcomes import (
     Failed,
     Outcome,
@@ -26,9 +27,8 @@ from pgbaton._runtime.outcomes import (
     packed,
     unpacked,
 )
-from pgbaton._runtime.running import CURRENT, Handler, Run, RunningJob
+from pgbaton._runtime.running import CURRENT, FIELDS, Handler, Run, RunningJob
 from pgbaton._tracing import outgoing, within
-from pgbaton.models import ClaimedJob
 
 CONTEXT = multiprocessing.get_context("spawn")
 ENDING = (signal.SIGINT, signal.SIGTERM)
@@ -51,7 +51,7 @@ class Child:
     def run(self, run: Run) -> Outcome:
         """Waits for the outcome; a process that ends without one failed the job."""
         try:
-            self._pipe.send((run.handler, ClaimedJob(*_values(run.job)), outgoing(None)))
+            self._pipe.send((run.handler, FIELDS(run.job), run.worker_id, outgoing(None)))
             while True:
                 what, said = self._pipe.recv()
                 if what == "outcome":
@@ -104,14 +104,11 @@ def _born_deaf() -> Iterator[None]:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
-def _values(job: ClaimedJob) -> list[Any]:
-    return [getattr(job, name) for name in ClaimedJob.__dataclass_fields__]
-
-
 class Processes:
-    """As many processes as work at once, each used again."""
+    """As many processes as work at once, each used again while its memory is within the bound."""
 
-    def __init__(self) -> None:
+    def __init__(self, max_memory: int | None) -> None:
+        self._max_memory = max_memory
         self._lock = Lock()
         self._idle: list[Child] = []
         self._all: set[Child] = set()
@@ -154,6 +151,8 @@ class Processes:
         return child
 
     def _put_back(self, child: Child, is_good: bool) -> None:
+        if self._max_memory is not None and resident_memory(child.pid) > self._max_memory:
+            is_good = False
         with self._lock:
             if is_good and child.is_alive and not self._is_closed:
                 self._idle.append(child)
@@ -209,11 +208,10 @@ def _prepare_for_programs(*pipes: Connection) -> None:
         """Unlike SIG_IGN, a handler is reset by exec."""
 
     def after_fork() -> None:
-        for number, default in zip(
-            ENDING, (signal.default_int_handler, signal.SIG_DFL), strict=True
-        ):
-            if signal.getsignal(number) is ignore:
-                signal.signal(number, default)
+        if signal.getsignal(signal.SIGINT) is ignore:
+            signal.signal(signal.SIGINT, signal.default_int_handler)
+        if signal.getsignal(signal.SIGTERM) is ignore:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
         for pipe in pipes:
             pipe.close()
         unblock()
@@ -241,11 +239,12 @@ def serve(pipe: Connection, lifeline: Connection) -> None:
         except EOFError:
             return
         try:
-            handler, job, span = pickle.loads(sent)  # noqa: S301
+            handler, fields, worker_id, span = pickle.loads(sent)  # noqa: S301
         except BaseException as error:  # of the handler's module, which is imported here
             pipe.send(("outcome", packed(of_error(error))))
             continue
-        run = ReportingRun(RunningJob(*_values(job)), handler, pipe)
+        run = ReportingRun(RunningJob(*fields), handler, pipe)
+        run.worker_id = worker_id
         with within(span):
             run.end(copy_context().run(_outcome, handler, run.job))
 

@@ -6,55 +6,42 @@ server gives the key's next job, or the same job again, to this very process.
 
 from __future__ import annotations
 
+import os
+import time
 from threading import Lock
 
-from pgbaton._runtime.running import Run
-from pgbaton.models import ClaimedJob
-
-Place = tuple[object, ...]
+from pgbaton._runtime.slots import Slot
 
 
 class Registry:
-    """What runs in this process, by database; all workers of the process share one."""
+    """What runs in this process; all its workers share one."""
 
     def __init__(self) -> None:
+        self.clear()
+
+    def clear(self) -> None:
         self._lock = Lock()
-        self._runs: dict[Place, list[Run]] = {}
+        self._slots: dict[tuple[object, ...], Slot] = {}
 
-    def enter(self, database: Place, run: Run) -> list[Run]:
-        """Notes a run, unless others of its job or key are there: then it returns those."""
+    def enter(self, slot: Slot) -> bool:
+        """Whether it may start. Its claim proves that an earlier slot has lost its lease."""
         with self._lock:
-            others = self._others(database, run.job)
-            if not others:
-                self._note(database, run)
-            return others
+            other = self._slots.setdefault(slot.identity, slot)
+            if other is slot:
+                return True
+            other.lose()
+            if other.is_overdue and not slot.is_exclusive:  # no order to keep: retry the job
+                self._slots[slot.identity] = slot
+                return True
+            other.blocks_since = other.blocks_since or time.monotonic()
+            return False
 
-    def enter_beside(self, database: Place, run: Run) -> None:
-        """Notes a run that may be there together with others of its key."""
+    def leave(self, slot: Slot) -> None:
         with self._lock:
-            self._note(database, run)
-
-    def leave(self, database: Place, run: Run) -> None:
-        with self._lock:
-            for place in _places(database, run.job):
-                runs = self._runs[place]
-                runs.remove(run)
-                if not runs:
-                    del self._runs[place]
-
-    def _others(self, database: Place, job: ClaimedJob) -> list[Run]:
-        return [run for place in _places(database, job) for run in self._runs.get(place, ())]
-
-    def _note(self, database: Place, run: Run) -> None:
-        for place in _places(database, run.job):
-            self._runs.setdefault(place, []).append(run)
-
-
-def _places(database: Place, job: ClaimedJob) -> list[Place]:
-    places: list[Place] = [(database, job.id)]
-    if job.singleton_key is not None:
-        places.append((database, job.queue, job.singleton_key))
-    return places
+            if self._slots.get(slot.identity) is slot:
+                del self._slots[slot.identity]
 
 
 REGISTRY = Registry()
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=REGISTRY.clear)

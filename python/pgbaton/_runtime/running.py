@@ -7,13 +7,24 @@ from collections.abc import Callable
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import timedelta
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from pgbaton._arguments import integer, text
-from pgbaton._runtime.outcomes import Cancelled, Rules
+from pgbaton._runtime.outcomes import (
+    Cancelled,
+    Completed,
+    Failed,
+    Outcome,
+    Released,
+    Rules,
+    Stopped,
+)
+from pgbaton.errors import InvalidState
 from pgbaton.models import ClaimedJob
 
 MOST_EVENTS = 2**31 - 1
+FIELDS = attrgetter(*ClaimedJob.__dataclass_fields__)
 
 
 class RunningJob(ClaimedJob):
@@ -27,6 +38,11 @@ class RunningJob(ClaimedJob):
     def state(self) -> Any:
         """What the lifespan of the worker yielded; None without one, and in a process."""
         return self._run.state
+
+    @property
+    def worker_id(self) -> str:
+        """The name under which the job was claimed."""
+        return self._run.worker_id
 
     @property
     def cancel_requested(self) -> bool:
@@ -108,6 +124,8 @@ class Handler:
     timeout: timedelta | None = None
     memory_limit: int | None = None
     rules: Rules | None = None
+    max_size: int | None = None
+    """Of a batch handler's lists; None for any other handler."""
 
 
 @dataclass(eq=False, slots=True)
@@ -118,8 +136,15 @@ class Run:
     handler: Handler
     state: Any = None
     """What the lifespan of the worker made."""
+    worker_id: str = ""
+    next: Run | None = field(default=None, repr=False)
+    """The following job of its key batch."""
+    is_reserved: bool = False
+    """It follows another job of its key batch."""
+    is_paused: bool = False
+    """Its key or queue was paused: it is released unless it has started."""
     cancel_reason: str | None = None
-    """`cancelled`, `timeout`, `shutdown` or `lost`; None while it may go on."""
+    """`cancelled`, `timeout`, `shutdown`, `expired` or `lost`; None while it may go on."""
     has_seen_cancel: bool = False
     is_lost: bool = False
     """The job is not ours any more: whatever the handler does, nobody is told."""
@@ -135,6 +160,46 @@ class Run:
 
     def note_progress(self, said: dict[str, Any]) -> None:
         self.progress = {**self.progress, **said}
+
+    def conclude(self, outcome: Outcome) -> Outcome:
+        """Ends the run; returns what to report."""
+        self.is_running, self.interrupt = False, None
+        outcome = self.interpret(outcome)
+        if self.cancel_reason == "expired" and isinstance(outcome, Stopped):
+            self.is_lost = True  # the server recovers the job, as after a crash
+        return outcome
+
+    def interpret(self, outcome: Outcome) -> Outcome:
+        """What an outcome means, given why the handler was asked to stop."""
+        reason = self.cancel_reason
+        if isinstance(outcome, Completed) and not self.has_seen_cancel:
+            return outcome
+        if reason == "shutdown":
+            return Released()
+        if reason == "timeout" and not isinstance(outcome, Failed):
+            message = f"the handler ran longer than {self.handler.timeout}"
+            return Failed(message, error_type="TimeoutError")
+        if reason == "cancelled" and not isinstance(outcome, Failed):
+            return Stopped()
+        if reason == "expired" and isinstance(outcome, Completed):
+            return Stopped()
+        if (
+            self.is_reserved
+            and isinstance(outcome, Failed)
+            and isinstance(outcome.error, InvalidState)
+        ):
+            return Released()  # it cannot complete itself before its predecessors are stored
+        if isinstance(outcome, Stopped) and reason is None:
+            return Failed("the handler raised Cancelled, but nobody had asked it to stop")
+        return outcome
+
+    def heed(self, verdict: str) -> None:
+        """Follows the answer to a lease extension or progress report."""
+        self.is_paused = verdict == "paused"
+        if verdict == "cancel_requested":
+            self.cancel("cancelled")
+        elif verdict not in ("ok", "paused") and self.is_running:
+            self.lose()
 
     def lose(self) -> None:
         """Notes that the job is not ours any more."""

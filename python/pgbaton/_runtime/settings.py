@@ -6,26 +6,32 @@ from dataclasses import dataclass, fields, replace
 from datetime import timedelta
 
 from pgbaton._arguments import Interval
+from pgbaton._connecting import Dsn
 
 
 @dataclass(frozen=True)
 class Settings:
     """What a worker was made with."""
 
-    dsn: str
+    dsn: Dsn
     worker_id: str
     capacity: int
+    queue_capacity: dict[str, int]
     batch_size: int
     tags: tuple[str, ...]
     lease: Interval | None
-    listen_dsn: str | None
+    listen_dsn: Dsn | None
     poll_every: timedelta
     shutdown_timeout: timedelta
     maintenance: bool
     call_timeout: timedelta
     keep_stacks: bool
     create_queues: bool
-    burst: bool
+    key_batch_size: int
+    max_jobs: int | None
+    max_memory: int | None
+    max_hung_threads: int | None
+    burst: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +44,7 @@ class Counts:
     retried: int = 0
     """Attempts that failed and are to be made again."""
     given_back: int = 0
-    """Without costing an attempt: snoozed, of an unknown type, or left at the end."""
+    """Without costing an attempt: snoozed, or left at the end."""
     stopped: int = 0
     """Because somebody cancelled them."""
 

@@ -10,12 +10,11 @@ from queue import SimpleQueue
 from threading import Lock, Thread
 
 from pgbaton._listening.waiting import happens
-from pgbaton._runtime.outcomes import Outcome, of_error
 
 log = logging.getLogger("pgbaton.worker")
 
-Work = Callable[[], Outcome]
-Done = Callable[[Outcome], None]
+Work = Callable[[], Callable[[], object]]
+"""Must not raise. What it returns is called once its thread counts as idle again."""
 
 
 class Threads:
@@ -27,7 +26,7 @@ class Threads:
 
     def __init__(self, at_end: Sequence[Callable[[], object]] = ()) -> None:
         self._at_end = at_end
-        self._waiting: SimpleQueue[tuple[Work, Done] | None] = SimpleQueue()
+        self._waiting: SimpleQueue[Work | None] = SimpleQueue()
         self._lock = Lock()
         self._idle = 0
         self._count = 0
@@ -35,8 +34,7 @@ class Threads:
         self._loop = asyncio.get_running_loop()
         self._has_ended = asyncio.Event()
 
-    def run(self, work: Work, done: Done) -> None:
-        """Calls `done` in the event loop with what `work` returns from a thread."""
+    def run(self, work: Work) -> None:
         with self._lock:
             is_one_free = self._idle > 0
             if is_one_free:
@@ -45,7 +43,7 @@ class Threads:
                 self._count += 1
         if not is_one_free:
             self._start(self._count)
-        self._waiting.put((work, done))
+        self._waiting.put(work)
 
     def _start(self, number: int) -> None:
         """Another one. Where the system gives no more, the work waits for one that is there."""
@@ -84,15 +82,8 @@ class Threads:
             self._loop.call_soon_threadsafe(self._has_ended.set)
 
     def _work(self) -> None:
-        while (task := self._waiting.get()) is not None:
-            work, done = task
-            try:
-                outcome = work()
-            except BaseException as error:
-                outcome = of_error(error)
+        while (work := self._waiting.get()) is not None:
+            done = work()
             with self._lock:
                 self._idle += 1
-            try:
-                self._loop.call_soon_threadsafe(done, outcome)
-            except RuntimeError:  # the loop is closed: the worker gave this one up
-                return
+            done()

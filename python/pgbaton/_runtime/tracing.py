@@ -7,7 +7,8 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from pgbaton._runtime.outcomes import Failed, Outcome
-from pgbaton._tracing import is_used
+from pgbaton._runtime.running import Run
+from pgbaton._tracing import is_used, record_failure
 from pgbaton.models import ClaimedJob
 
 if TYPE_CHECKING:
@@ -19,16 +20,17 @@ Note = Callable[[Outcome], None]
 UNTRACED: AbstractContextManager[Note] = nullcontext(lambda outcome: None)
 
 
-def consuming(job: ClaimedJob) -> AbstractContextManager[Note]:
+def consuming(run: Run) -> AbstractContextManager[Note]:
     """A consumer span, child of the span that enqueued the job; it is to be told the outcome."""
-    return _span_of(job) if is_used() else UNTRACED
+    return _span_of(run) if is_used() else UNTRACED
 
 
 @contextmanager
-def _span_of(job: ClaimedJob) -> Iterator[Note]:
+def _span_of(run: Run) -> Iterator[Note]:
     from opentelemetry import propagate, trace
     from opentelemetry.context import Context
 
+    job = run.job
     with trace.get_tracer("pgbaton").start_as_current_span(
         f"process {job.queue}",
         propagate.extract(job.headers or {}, Context()),
@@ -37,7 +39,7 @@ def _span_of(job: ClaimedJob) -> Iterator[Note]:
         record_exception=False,
         set_status_on_exception=False,
     ) as span:
-        yield lambda outcome: note(span, outcome)
+        yield lambda outcome: note(span, run, outcome)
 
 
 def attributes_of(job: ClaimedJob) -> dict[str, str | int]:
@@ -55,11 +57,8 @@ def attributes_of(job: ClaimedJob) -> dict[str, str | int]:
     return known
 
 
-def note(span: Span, outcome: Outcome) -> None:
+def note(span: Span, run: Run, outcome: Outcome) -> None:
     """A failed attempt is an error; a job that is snoozed or stopped is none."""
+    outcome = run.interpret(outcome)
     if isinstance(outcome, Failed):
-        from opentelemetry.trace import StatusCode
-
-        said = {"exception.message": outcome.message, "exception.stacktrace": outcome.report}
-        span.add_event("exception", {name: text for name, text in said.items() if text})
-        span.set_status(StatusCode.ERROR, outcome.message)
+        record_failure(span, outcome.error_type, outcome.message, outcome.report)

@@ -20,6 +20,7 @@ import psycopg
 import typer
 
 from pgbaton._runtime.patience import is_tie, passes
+from pgbaton._runtime.restart import restart, run_reloading
 from pgbaton._text import printable, sentence
 from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
 from pgbaton.cli._io import AsJson, Dsn, client_of, print_answer, print_rows
@@ -64,14 +65,21 @@ def run(
     log: Annotated[
         LogLevel, typer.Option(help="The least level that is logged to stderr.")
     ] = LogLevel.INFO,
+    reload: Annotated[
+        bool, typer.Option("--reload", help="Restart when a Python file changes; for development.")
+    ] = False,
 ) -> None:
     """Run a worker until SIGTERM or Ctrl-C; a second one ends it at once."""
     logging.basicConfig(
         level=log.value.upper(), format="%(asctime)s %(levelname)s %(name)s: %(message)s"
     )
+    if reload and run_reloading():
+        return
     found = load_worker(worker)
     with hint_at_database(dsn or found._dsn):
         counts = found.run(dsn or None, burst=burst, health=health)
+    if found.needs_restart:
+        restart()
     if burst:
         said = " ".join(f"{name} {value}" for name, value in asdict(counts).items() if value)
         say(said or "nothing to do")

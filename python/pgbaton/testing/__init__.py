@@ -154,7 +154,6 @@ def run_jobs(
 
     Raises:
         AssertionError: the limit was reached: does a job enqueue itself?
-        LookupError: a job of a type that no handler takes.
     """
     worker = _running.worker_of(what)
     running = _running.Running(target_of(to), worker, raise_errors, state)
@@ -194,8 +193,8 @@ def clean(to: Target) -> None: ...
 
 
 def clean(to: Any) -> Any:
-    """Deletes all jobs, live and ended, and sets the clock right; queues, schedules and
-    subscriptions stay. For tests that commit.
+    """Deletes all jobs, live and ended, and sets the clock right; queues with all their settings,
+    schedules and subscriptions stay. For tests that commit.
 
     Args:
         to (Client | AsyncClient): or a connection or session, of the owner of the schema.

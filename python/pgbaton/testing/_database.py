@@ -26,8 +26,10 @@ SET_RIGHT = """
 KEPT = (
     "channel_secret",
     "enqueue_run",
+    "permit",
     "queue",
     "queue_grant",
+    "queue_limit",
     "schedule",
     "subscription",
 )
@@ -48,14 +50,50 @@ CLEAN = """
                 execute format('delete from %s', v_table);
             end if;
         end loop;
+        update pgbaton.permit set used = 0, ordinal = null, lease_token = null, free_at = null;
     end
     $$
 """.replace("KEPT", ",".join(KEPT))
+RESET_SCHEDULES = """
+    update pgbaton.schedule
+    set next_run_at = least(next_run_at, pgbaton._cron_next(cron, time_zone, pgbaton._now())),
+        last_run_at = case when last_run_at <= pgbaton._now() then last_run_at end
+    where next_run_at is not null
+"""
+# From the catalog, which any role may read.
+IS_MOVED = """
+    select prosrc ~ 'clock_timestamp.. [+] interval' and has_function_privilege(oid, 'execute')
+    from pg_catalog.pg_proc where oid = to_regproc('pgbaton._now')
+"""
+SECONDS_TO_JOBS = """
+    select due.queue, cast(extract(epoch from min(due.at) - pgbaton._now()) as float8)
+    from (
+        select j.queue, greatest(j.run_at, pgbaton._next_start(q.id, pgbaton._now())) as at
+        from pgbaton.live_jobs as j inner join pgbaton.queue as q on q.name = j.queue
+        where j.state in ('waiting', 'pending', 'retry', 'unknown_retry')
+    ) as due
+    where due.at > pgbaton._now() and isfinite(due.at)
+    group by due.queue
+"""
 
 
 async def advance_clock(target: Target, by: timedelta) -> None:
     await require_test(target)
     await target.rows(ADVANCE.replace("STEP", format(by.total_seconds(), ".6f")))
+
+
+async def advance_to_next_job(target: Target, queues: list[str]) -> bool:
+    """Moves the clock to when a job is due or a rate admits one; false if there is none."""
+    waits = [seconds for queue, seconds in await target.rows(SECONDS_TO_JOBS) if queue in queues]
+    if waits:
+        await advance_clock(target, timedelta(seconds=min(waits) + 0.001))
+    return bool(waits)
+
+
+async def run_schedules(target: Target) -> None:
+    """Only after the clock was moved, so that no test depends on the time of day."""
+    if any(is_moved for (is_moved,) in await target.rows(IS_MOVED)):
+        await target.rows("select from pgbaton._run_schedules(pgbaton._now())")
 
 
 async def clean(target: Target) -> None:
@@ -66,6 +104,7 @@ async def clean(target: Target) -> None:
     )
     if is_moved:
         await target.rows(SET_RIGHT)
+        await target.rows(RESET_SCHEDULES)
 
 
 async def require_test(target: Target) -> None:

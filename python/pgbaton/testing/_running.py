@@ -6,22 +6,26 @@ import asyncio
 import inspect
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager
-from dataclasses import dataclass, field, fields
-from datetime import timedelta
-from operator import attrgetter
+from dataclasses import dataclass, field
 from typing import Any
 
-from pgbaton._runtime.calling import run_async, run_sync
+from pgbaton._protocol import Subscription
+from pgbaton._runtime.batches import Batch, calls_of
+from pgbaton._runtime.calling import outcome_without_call, run_async, run_sync
 from pgbaton._runtime.hooks import Around, Failure, Surrounding
 from pgbaton._runtime.outcomes import Completed, Failed, Outcome, Released, Retry, Stopped
-from pgbaton._runtime.running import Run, RunningJob
-from pgbaton.models import ClaimedJob
+from pgbaton._runtime.reporter import REFUSALS
+from pgbaton._runtime.reports import count_of, failure_instead, report_of
+from pgbaton._runtime.running import FIELDS, Run, RunningJob
+from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
+from pgbaton.models import Exchange, JobState, ReportedJob
 from pgbaton.testing import _database
 from pgbaton.testing._target import Target
 from pgbaton.worker import Worker
 
 WORKER_ID = "pgbaton.testing"
-_VALUES = attrgetter(*(field.name for field in fields(ClaimedJob)))
+MOST_EMPTY_CLAIMS = 100
+"""In a row while the server sees work: then another open transaction holds it."""
 
 
 @dataclass(frozen=True)
@@ -66,63 +70,76 @@ class Running:
         self._target = target
         self._handlers = worker._handlers
         self._hooks = worker._hooks
-        self._tags = worker._tags
+        self._settings = worker._settings
         self._raises = raise_errors
         self._state = state
         self._ran = Ran()
 
     async def run(self, advance: bool, limit: int) -> Ran:
-        while True:
-            job = await self._claim()
-            if job is not None:
-                if len(self._ran) >= limit:
-                    await self._target.call("release_jobs", [job.id], job.lease_token)
-                    raise AssertionError(
-                        f"job {job.id} of queue {job.queue} is still due after {limit} attempts:"
-                        " do jobs enqueue themselves?"
-                    )
-                await self._run_one(job)
-            elif not (advance and await self._advance()):
-                return self._ran
-
-    async def _claim(self) -> RunningJob | None:
         queues = self._handlers.queues
         if not queues:
             raise ValueError("the worker has no handler")
-        claimed = await self._target.call(
-            "claim_job_batch", WORKER_ID, queues, self._handlers.job_types, self._tags, 1
-        )
-        return RunningJob(*_VALUES(claimed[0])) if claimed else None
+        if self._settings.maintenance:
+            await _database.run_schedules(self._target)
+        while True:
+            runs = await self._claim(self._handlers.subscriptions(queues), 1)
+            if runs and len(self._ran) >= limit:
+                await self._report(runs[0], Released())
+                raise AssertionError(
+                    f"job {runs[0].job.id} of queue {runs[0].job.queue} is still due after"
+                    f" {limit} attempts: do jobs enqueue themselves?"
+                )
+            if runs:
+                await self._run_all(runs + await self._fill_batch(runs[0], limit - len(self._ran)))
+            elif not (advance and await _database.advance_to_next_job(self._target, queues)):
+                return self._ran
 
-    async def _advance(self) -> bool:
-        """Moves the clock to where the next job is due; false if there is none."""
-        due = await self._target.rows("""
-            select j.queue, cast(extract(epoch from j.run_at - pgbaton._now()) as float8)
-            from pgbaton.live_jobs as j
-            where j.state in ('waiting', 'pending', 'retry', 'unknown_retry')
-                and j.run_at > pgbaton._now()
-        """)
-        waits = [seconds for queue, seconds in due if queue in self._handlers.queues]
-        if not waits:
-            return False
-        seconds = min(waits)
-        await _database.advance_clock(self._target, timedelta(seconds=seconds + 0.001))
-        return True
-
-    async def _run_one(self, job: RunningJob) -> None:
-        handler = self._handlers.find(job)
-        if handler is None:
-            await self._target.call("release_jobs", [job.id], job.lease_token)
-            raise LookupError(
-                f"job {job.id} of queue {job.queue} has type {job.job_type!r},"
-                " which no handler takes"
+    async def _claim(self, subscriptions: list[Subscription], size: int) -> list[Run]:
+        for _ in range(MOST_EMPTY_CLAIMS):
+            exchange: Exchange = await self._target.call(
+                "report_and_claim", (), WORKER_ID, subscriptions, self._settings.tags, size
             )
-        [started] = await self._target.call("start_jobs", [job.id], job.lease_token)
-        run = Run(job, handler, self._state)
-        outcome: Outcome = Stopped()
-        if started.verdict == "ok":
-            outcome = await self._attempt(run)
-        await self._settle(run, outcome)
+            if exchange.jobs or exchange.wait:
+                break
+        if exchange.errors and not exchange.jobs:
+            raise next(iter(exchange.errors.values()))
+        return [
+            Run(RunningJob(*FIELDS(job)), self._handlers.find(job), self._state, WORKER_ID)
+            for job in exchange.jobs
+        ]
+
+    async def _fill_batch(self, first: Run, most: int) -> list[Run]:
+        """A batch handler gets as many jobs as a worker would hold."""
+        settings, queue = self._settings, first.job.queue
+        capacity = settings.queue_capacity.get(queue, settings.capacity)
+        more = min(first.handler.max_size or 1, capacity, settings.batch_size, most) - 1
+        runs: list[Run] = []
+        subscriptions = self._handlers.subscriptions([queue])
+        while len(runs) < more and (claimed := await self._claim(subscriptions, more - len(runs))):
+            runs += claimed
+        return runs
+
+    async def _run_all(self, runs: list[Run]) -> None:
+        """Every outcome is reported before a handler's error is raised."""
+        outcomes: dict[Run, Outcome] = {}
+        for run in runs:
+            [started] = await self._target.call("start_jobs", [run.job.id], run.job.lease_token)
+            run.heed(started.verdict)
+            if (outcome := outcome_without_call(run)) is not None:
+                outcomes[run] = outcome
+        for call in calls_of([run for run in runs if run not in outcomes]):
+            if call[0].handler.max_size is None:
+                outcomes[call[0]] = call[0].conclude(await self._attempt(call[0]))
+            else:
+                batch = Batch(call)
+                of_jobs = batch.outcomes(await self._attempt(batch.call))
+                outcomes.update(zip(call, of_jobs, strict=True))
+        failures = [await self._settle(run, outcomes[run]) for run in runs]
+        for failure in filter(None, failures):
+            if self._raises and not isinstance(failure.error, Retry):
+                raise failure.error or AssertionError(
+                    f"job {failure.job.id} failed: {failure.message}"
+                )
 
     async def _attempt(self, run: Run) -> Outcome:
         outcome: Outcome = Stopped()
@@ -153,43 +170,35 @@ class Running:
             " connection or session"
         )
 
-    async def _settle(self, run: Run, outcome: Outcome) -> None:
-        job, call, ran = run.job, self._target.call, self._ran
-        if isinstance(outcome, Completed):
-            await call("complete_job", job.id, outcome.result, job.lease_token)
-            ran.completed.append(job.id)
-        elif isinstance(outcome, Failed):
-            await self._fail(run, outcome)
-        elif isinstance(outcome, Released):
-            await call("release_jobs", [job.id], job.lease_token, outcome.run_in)
-            ran.released.append(job.id)
-        else:
-            await call("acknowledge_cancellation", job.id, True, job.lease_token)
-            ran.released.append(job.id)
+    async def _report(self, run: Run, outcome: Outcome) -> ReportedJob:
+        report = report_of(run.job, outcome, self._settings.keep_stacks)
+        async with self._target.savepoint():
+            exchange: Exchange = await self._target.call("report_and_claim", [report])
+        return exchange.reported[0]
 
-    async def _fail(self, run: Run, outcome: Failed) -> None:
-        job = run.job
-        await self._target.call(
-            "fail_job",
-            job.id,
-            outcome.message,
-            job.lease_token,
-            not outcome.is_permanent,
-            outcome.retry_in,
-            outcome.report or None,
-        )
-        is_last = job.max_attempts is not None and job.attempt >= job.max_attempts
-        is_final = outcome.is_permanent or is_last
-        (self._ran.failed if is_final else self._ran.retried).append(job.id)
-        failure = Failure(job, outcome.error, outcome.message, is_final)
+    async def _settle(self, run: Run, outcome: Outcome) -> Failure | None:
+        try:
+            answer = await self._report(run, outcome)
+        except REFUSALS as error:
+            if (instead := failure_instead(outcome, error)) is None:
+                raise
+            return await self._settle(run, instead)
+        if answer.verdict != "ok" and answer.state is not JobState.COMPLETED:
+            kinds = {"lease_lost": LeaseLost, "not_found": UnknownJob}
+            message = f"the outcome of job {run.job.id} was refused: {answer.verdict}"
+            raise kinds.get(answer.verdict, InvalidState)(message)
+        kind = count_of(outcome, answer.state)
+        getattr(self._ran, kind, self._ran.released).append(run.job.id)
+        if not isinstance(outcome, Failed) or kind == "stopped":
+            return None
+        failure = Failure(run.job, outcome.error, outcome.message, kind == "failed")
         for observer in self._hooks.observers_of(failure):
             told = observer(failure)
             if inspect.isawaitable(told):
                 if not self._target.is_async:
                     raise RuntimeError(f"{observer!r} is asynchronous: await run_jobs")
                 await told
-        if self._raises and not isinstance(outcome.error, Retry):
-            raise outcome.error or AssertionError(f"job {job.id} failed: {outcome.message}")
+        return failure
 
 
 def blocking(hook: Around) -> Around:

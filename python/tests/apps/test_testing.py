@@ -271,8 +271,9 @@ def test_bounds(test_dsn: str) -> None:
         with pytest.raises(AssertionError, match="enqueue themselves"):
             run_jobs(connection, worker, limit=5)
         worker.handler("fifo")(print)
-        with pytest.raises(LookupError, match="'unknown'"):
+        with pytest.raises(AssertionError, match="enqueue themselves"):
             run_jobs(connection, worker, limit=5)
+        assert_enqueued(connection, "q", job_type="unknown", state="pending")
         with pytest.raises(TypeError, match="one worker, or tasks"):
             run_jobs(connection)
         with pytest.raises(ValueError, match="no handler"):
@@ -434,6 +435,40 @@ def test_clean_leaves_what_there_is_to_work_with(test_dsn: str) -> None:
         clean(client)
         client.drop_schedule("s")
         client.unsubscribe("q", "topic.*")
+
+
+def test_clean_keeps_limits_and_frees_their_permits(test_dsn):
+    with own_transaction(test_dsn) as connection:
+        client = Client(connection=connection)
+        client.set_queue_limits("q", max_running=2)
+        client.set_queue_limits("fifo", rate_count=3, rate_interval=DAY)
+        limits = client.list_queue_limits()
+        for _ in range(2):
+            for queue, admitted in (("q", 2), ("fifo", 3)):
+                client.enqueue_batch(queue, range(5), list("abcde"))
+                assert len(client.claim_job_batch("w", [queue])) == admitted
+            clean(client)
+        assert client.list_queue_limits() == limits
+
+
+def test_schedules_follow_the_moved_clock(test_dsn):
+    with own_transaction(test_dsn) as connection:
+        client = Client(connection=connection)
+        client.create_schedule("nightly", "q", "0 3 * * *", **send.job(1))
+        for _ in range(2):
+            advance_clock(client, DAY)
+            assert len(run_jobs(client, send).completed) == 1
+            clean(client)
+
+
+def test_advance_waits_for_rates_but_not_for_blocked_jobs(test_dsn):
+    with own_transaction(test_dsn) as connection:
+        client = Client(connection=connection)
+        client.set_queue_limits("q", rate_count=2, rate_interval="1 minute")
+        child = send.using(after=[flaky.enqueue(client, fails=9)]).enqueue(client, 0)
+        ids = [send.enqueue(client, n) for n in range(5)]
+        assert run_jobs(client, send, flaky, advance=True, raise_errors=False).completed == ids
+        assert client.get_job(child).state == "pending"
 
 
 PLUGIN = """

@@ -52,10 +52,10 @@ def subtracts_an_instant(node: ast.AST) -> bool:
 
 def test_no_call_is_made_by_the_wall_clock() -> None:
     # Workers of all machines wake at the same second of the minute, to share one maintenance.
-    may = {"tender.py", *LOOKS}
+    may = {"timers.py", *LOOKS}
     found = found_in_package(asks_the_wall_clock)
     assert [call for call in found if not may & set(call[0].parts)] == []
-    assert [call for call in found if call[0].name == "tender.py"]  # what it looks for is seen
+    assert [call for call in found if call[0].name == "timers.py"]  # what it looks for is seen
 
 
 def test_no_two_instants_are_subtracted() -> None:

@@ -13,21 +13,20 @@ from workers import running, wait_for_state, wait_until
 
 from pgbaton import AsyncClient, Client, RunningJob, Worker
 
-ENDS = ("complete_job", "complete_jobs", "complete_and_claim")
-CLAIMS = ("claim_job_batch", "complete_and_claim")
-
 
 @pytest.fixture
-def calls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The names of the calls that workers make, in their order."""
-    made: list[str] = []
-    call = AsyncClient._call
+def calls(monkeypatch: pytest.MonkeyPatch):
+    """How many outcomes each call of the protocol took, and how many jobs it brought."""
+    made = []
+    call = AsyncClient.report_and_claim
 
-    async def noted(self: AsyncClient, function: str, *arguments: Any) -> Any:
-        made.append(function)
-        return await call(self, function, *arguments)
+    async def noted(self, *arguments):
+        exchange = await call(self, *arguments)
+        if exchange.reported or exchange.jobs:
+            made.append((len(exchange.reported), len(exchange.jobs)))
+        return exchange
 
-    monkeypatch.setattr(AsyncClient, "_call", noted)
+    monkeypatch.setattr(AsyncClient, "report_and_claim", noted)
     return made
 
 
@@ -44,24 +43,18 @@ def runs_of(client: Client, ids: list[int]) -> list[int]:
     return [client.get_job(job_id).attempt for job_id in ids]
 
 
-def test_the_outcome_of_a_job_brings_the_next_one(
-    dsn: str, client: Client, calls: list[str]
-) -> None:
+def test_the_outcome_of_a_job_brings_the_next_one(dsn: str, client: Client, calls) -> None:
     worker = Worker(dsn, capacity=1, maintenance=False)
     worker.handler("mail")(lambda job: {"n": job.payload["n"]})
     ids = enqueue(client, 5)
     with running(worker):
         wait_for_all(client, ids)
-    assert [name for name in calls if name in ENDS] == ["complete_and_claim"] * 5
-    first = [name for name in calls if name in CLAIMS]
-    assert first[:6] == ["claim_job_batch", *["complete_and_claim"] * 5]
+    assert calls == [(0, 1), *[(1, 1)] * 4, (1, 0)]
     assert [client.get_job(job_id).result for job_id in ids] == [{"n": n} for n in range(5)]
     assert runs_of(client, ids) == [1] * 5
 
 
-def test_the_room_of_several_jobs_is_filled_by_one_call(
-    dsn: str, client: Client, calls: list[str]
-) -> None:
+def test_the_room_of_several_jobs_is_filled_by_one_call(dsn: str, client: Client, calls) -> None:
     """All four end while one connection is busy with nothing else, and the next four come."""
     together = threading.Barrier(4)
     worker = Worker(dsn, capacity=4, maintenance=False)
@@ -71,29 +64,26 @@ def test_the_room_of_several_jobs_is_filled_by_one_call(
         wait_for_all(client, ids)
     assert runs_of(client, ids) == [1] * 12
     # A barrier lets them go at once, but nobody promises that they end within 3 ms.
-    assert 3 <= calls.count("complete_and_claim") <= 12
-    assert calls.count("claim_job_batch") <= 12 - calls.count("complete_and_claim") + 3
+    assert [call for call in calls if call[0] == 0] == [(0, 4)]
 
 
-def test_a_worker_that_has_found_all_sends_outcomes_alone_and_at_once(
-    dsn: str, client: Client, calls: list[str]
+def test_a_worker_that_has_found_all_sends_outcomes_at_once(
+    dsn: str, client: Client, calls
 ) -> None:
-    """Nobody waits for more jobs, so an outcome has no claim to ride on."""
     go_on = [threading.Event() for _ in range(3)]
     worker = Worker(dsn, capacity=10, maintenance=False)
     worker.handler("mail")(lambda job: go_on[job.payload["n"]].wait(60) and None)
     ids = enqueue(client, 3)
     with running(worker):
-        wait_until(lambda: "wait_for_jobs" in calls, "for its sleep")
+        wait_until(lambda: any(w.asleep_at for w in client.list_workers()), "for its sleep")
         for job_id, event in zip(ids, go_on, strict=True):
             event.set()
             wait_for_state(client, job_id, "completed")
-    assert calls.count("complete_job") == 3
-    assert "complete_and_claim" not in calls
+    assert calls == [(0, 3), *[(1, 0)] * 3]
 
 
 def test_the_next_job_of_a_key_comes_with_the_outcome_of_the_last(
-    dsn: str, client: Client, calls: list[str]
+    dsn: str, client: Client, calls
 ) -> None:
     order: list[int] = []
     worker = Worker(dsn, capacity=1, maintenance=False)
@@ -103,8 +93,7 @@ def test_the_next_job_of_a_key_comes_with_the_outcome_of_the_last(
         wait_for_all(client, ids)
     assert order == ids
     # The first one to notice that the key has more finds it in the call that ends its job.
-    assert calls[: calls.index("complete_and_claim")].count("claim_job_batch") == 1
-    assert calls.count("complete_and_claim") == 6
+    assert calls == [(0, 1), *[(1, 1)] * 5, (1, 0)]
 
 
 def test_a_job_that_was_lost_is_dropped_with_a_warning_and_the_next_one_runs(
@@ -176,9 +165,7 @@ def test_a_claim_that_fails_takes_no_outcome_back(
     assert "has no queue news" in caplog.text
 
 
-def test_a_worker_that_stops_claims_nothing_along(
-    dsn: str, client: Client, calls: list[str]
-) -> None:
+def test_a_worker_that_stops_claims_nothing_along(dsn: str, client: Client, calls) -> None:
     begun, go_on = threading.Event(), threading.Event()
     worker = Worker(dsn, capacity=1, maintenance=False)
 
@@ -195,7 +182,7 @@ def test_a_worker_that_stops_claims_nothing_along(
         it.join()
     assert client.get_job(ids[0]).state == "completed"
     assert (client.get_job(ids[1]).state, client.get_job(ids[1]).attempt) == ("pending", 0)
-    assert "complete_and_claim" not in calls
+    assert calls == [(0, 1), (1, 0)]
 
 
 def test_a_connection_that_breaks_during_the_call_loses_and_doubles_nothing(own_dsn: str) -> None:
@@ -226,7 +213,7 @@ def test_an_answer_that_is_lost_costs_its_jobs_a_lease(
 
     async def loses_the_first(self: AsyncClient, function: str, *arguments: Any) -> Any:
         answer = await call(self, function, *arguments)
-        if function == "complete_and_claim" and not lost:
+        if function == "report_and_claim" and ran and not lost:
             lost.append(function)
             raise psycopg.OperationalError("the connection is closed")
         return answer
@@ -246,7 +233,7 @@ def waits_for_a_lock(dsn: str) -> bool:
     with psycopg.connect(dsn) as conn:
         found = conn.execute(
             "select from pg_stat_activity where datname = current_database()"
-            " and wait_event_type = 'Lock' and query like '%complete_and_claim%'"
+            " and wait_event_type = 'Lock' and query like '%report_and_claim%'"
         ).fetchone()
     return found is not None
 
@@ -255,6 +242,6 @@ def terminate_workers(dsn: str) -> None:
     with psycopg.connect(dsn, autocommit=True) as conn:
         conn.execute(
             "select pg_terminate_backend(pid, 60000) from pg_stat_activity"
-            " where datname = current_database() and query like '%complete_and_claim%'"
+            " where datname = current_database() and query like '%report_and_claim%'"
             " and pid <> pg_backend_pid()"
         )

@@ -7,7 +7,6 @@ import threading
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
-from contextvars import ContextVar
 from datetime import timedelta
 from typing import Any
 
@@ -18,7 +17,7 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from workers import Proxy, Running, running, terminate_all, wait_for_state, wait_until
 
 from pgbaton import AsyncClient, Client, RunningJob, Worker
-from pgbaton._runtime import tender
+from pgbaton._runtime import timers
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
 
@@ -127,7 +126,7 @@ def test_polling_finds_work_without_notifications(
 
 
 def worker_is_known(client: Client, worker: Worker) -> Any:
-    return lambda: worker._engines and worker._engines[0]._database
+    return lambda: any(w.worker_id == worker.worker_id for w in client.list_workers())
 
 
 def test_a_worker_outlives_its_connections(
@@ -292,8 +291,8 @@ def test_a_sleeping_worker_looks_with_one_call(
     worker.handler("mail")(lambda job: None)
     monkeypatch.setattr(AsyncClient, "_call", noted)
     with running(worker):
-        wait_until(lambda: calls.count("wait_for_jobs") >= 10)
-        assert calls.count("claim_job_batch") == 1
+        wait_until(lambda: calls.count("wait_for_subscriptions") >= 10)
+        assert calls.count("report_and_claim") == 1
         wait_for_state(client, client.enqueue_job("mail"), "completed")
 
 
@@ -301,26 +300,20 @@ def test_of_many_workers_one_does_the_upkeep_of_a_minute(
     dsn: str, client: Client, conn: psycopg.Connection[Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """When that one has gone, another one does."""
-    monkeypatch.setattr(tender, "seconds_to_maintenance", lambda now: 0.05)
+    monkeypatch.setattr(timers, "seconds_to_maintenance", lambda now: 0.05)
     asked: list[str] = []
     did: list[str] = []
-    maintain = tender.Tender._maintain
     call = AsyncClient.run_maintenance
 
     async def noted(self: AsyncClient, *args: Any, **options: Any) -> dict[str, Any]:
         done = await call(self, *args, **options)
+        who = self._pool._log._worker_id
         if "skipped" not in done:
-            did.append(who.get())
+            did.append(who)
+        asked.append(who)
         return done
 
-    async def noted_ask(self: tender.Tender) -> None:
-        who.set(self._settings.worker_id)
-        await maintain(self)
-        asked.append(who.get())
-
-    who: ContextVar[str] = ContextVar("who")
     monkeypatch.setattr(AsyncClient, "run_maintenance", noted)
-    monkeypatch.setattr(tender.Tender, "_maintain", noted_ask)
 
     def all_have_asked(workers: Iterable[str]) -> None:
         """Since now."""

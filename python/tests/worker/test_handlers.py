@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
 import signal
 import subprocess
@@ -19,7 +18,7 @@ from typing import Any
 import process_handlers
 import psycopg
 import pytest
-from workers import running, wait_for_state, wait_until
+from workers import consumer_of, running, wait_for_state, wait_until
 
 import pgbaton
 from pgbaton import Client, JobInfo, RunningJob, Worker
@@ -87,6 +86,7 @@ def test_any_callable_is_a_handler(client: Client, worker: Worker) -> None:
 
 def test_only_the_job_types_of_handlers_are_claimed(client: Client, worker: Worker) -> None:
     worker.handler("mail", "letter")(lambda job: None)
+    worker.handler("orders")(lambda job: None)
     bill = client.enqueue_job("mail", job_type="bill")
     letter = client.enqueue_job("mail", job_type="letter")
     with running(worker):
@@ -358,15 +358,12 @@ def test_a_result_is_kept_as_it_was_returned(client: Client, worker: Worker) -> 
 
 
 REFUSES_POISON = """
-    alter function pgbaton._complete rename to _complete_as_ever;
-    create function pgbaton._complete(job_ids bigint[], lease_token bigint, results jsonb[])
-    returns pgbaton.span[] language plpgsql as $$
+    create function public.refuse() returns trigger language plpgsql as $$
     begin
-        if '"poison"' = any (results) then
-            raise exception 'out of room' using errcode = 'program_limit_exceeded';
-        end if;
-        return pgbaton._complete_as_ever(job_ids, lease_token, results);
+        raise exception 'out of room' using errcode = 'program_limit_exceeded';
     end $$;
+    create trigger refuse before insert on pgbaton.job_report
+    for each row when (new.result = '"poison"') execute function public.refuse();
 """
 
 
@@ -393,24 +390,6 @@ def test_a_result_that_the_database_refuses_fails_its_own_job_only(own_dsn: str)
     assert [job.state for job in jobs] == ["completed", "failed", "completed"]
     assert [job.result for job in jobs] == ["a", None, "b"]
     assert "its result could not be stored: out of room" in (jobs[1].error_message or "")
-
-
-def test_a_job_of_an_unknown_type_goes_back(
-    client: Client, worker: Worker, caplog: pytest.LogCaptureFixture
-) -> None:
-    worker.handler("mail", "letter")(lambda job: None)
-    worker.handler("orders")(lambda job: None)
-    ids = [client.enqueue_job("mail", job_type="bill") for _ in range(2)]
-    with running(worker), caplog.at_level(logging.ERROR, "pgbaton.worker"):
-        for job_id in ids:
-            wait_for_state(client, job_id, "retry")
-    for job in map(client.get_job, ids):
-        assert (job.attempt, job.error_message) == (0, None)
-        assert job.run_at is not None
-        assert job.run_at > job.created_at + timedelta(seconds=59)
-    [record] = [r for r in caplog.records if r.levelno == logging.ERROR]
-    assert "has type 'bill', which no handler takes: it goes back for 0:01:00" in record.message
-    assert record.__dict__["job_type"] == "bill"
 
 
 # Processes
@@ -538,9 +517,7 @@ def test_a_process_that_died_while_it_had_nothing_to_do_fails_no_job(
     with running(worker):
         job_id = client.enqueue_job("mail", "pid", max_attempts=1)
         wait_for_state(client, job_id, "completed")
-        [engine] = worker._engines
-        assert engine._processes is not None
-        [child] = engine._processes._idle
+        [child] = consumer_of(worker).executor.runner._processes._idle
         os.kill(client.get_job(job_id).result, signal.SIGKILL)
         wait_until(lambda: not child.is_alive)
         after = client.enqueue_job("mail", "fine", max_attempts=1)

@@ -10,7 +10,7 @@ from typing import Any
 
 import psycopg
 import pytest
-from workers import running, wait_for_state, wait_until
+from workers import consumer_of, running, wait_for_state, wait_until
 
 from pgbaton import Client, RunningJob, Worker
 
@@ -94,8 +94,7 @@ def test_leases_that_are_over_are_forgotten(dsn: str, client: Client) -> None:
     @worker.handler("mail")
     async def handle(job: RunningJob) -> None:
         await asyncio.sleep(0.01)
-        [engine] = worker._engines
-        known.append(len(engine._tender._leases._due_of))
+        known.append(len(consumer_of(worker).renewer._leases))
 
     client.enqueue_batch("mail", range(50))
     with running(worker):

@@ -18,7 +18,7 @@ import pytest
 from workers import Proxy, running, wait_for_state, wait_until
 
 from pgbaton import Client, Counts, Fail, RunningJob, Snooze, UnknownQueue, Worker, task
-from pgbaton._runtime.engine import Engine
+from pgbaton._runtime.queues import Queues
 
 HOUR = timedelta(hours=1)
 
@@ -176,29 +176,17 @@ def test_a_queue_of_its_own_shares_the_lifespan(dsn: str, client: Client) -> Non
     assert [client.get_job(job_id).result for job_id in ids] == ["state", "state"]
 
 
-def test_one_queue_that_ends_by_itself_ends_alone(dsn: str, client: Client) -> None:
-    worker = Worker(dsn, queue_capacity={"mail": 1})
-    for queue in ("mail", "orders"):
-        worker.handler(queue)(lambda job: None)
-    with running(worker) as it:
-        wait_until(lambda: len(client.list_workers()) == 2)
-        assert worker._loop is not None
-        worker._loop.call_soon_threadsafe(worker._engines[1].stop)
-        wait_until(lambda: len(client.list_workers()) == 1)
-        assert not it.has_ended
-
-
 def test_a_worker_that_is_stopped_as_it_begins_is_not_listed(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """After its first heartbeat, and before it takes jobs."""
     begun = threading.Event()
 
-    async def never(_: Engine) -> Any:
+    async def never(_: Queues) -> Any:
         begun.set()
         await asyncio.Event().wait()
 
-    monkeypatch.setattr(Engine, "_ordered_queues", never)
+    monkeypatch.setattr(Queues, "load", never)
     worker = Worker(dsn)
     worker.handler("mail")(lambda job: None)
     with running(worker):
@@ -226,7 +214,7 @@ def test_a_missing_queue_is_waited_for_while_the_others_go_on(
     listen: bool,
     role: str | None,
 ) -> None:
-    monkeypatch.setattr("pgbaton._runtime.engine.LOOK_AGAIN", 0.2)
+    monkeypatch.setattr("pgbaton._runtime.queues.LOOK_AGAIN", 0.2)
     as_role = psycopg.conninfo.make_conninfo(dsn, options=f"-c role={role}") if role else dsn
     worker = Worker(as_role, listen=listen)
     for queue in ("mail", "later", "also later"):
@@ -237,19 +225,21 @@ def test_a_missing_queue_is_waited_for_while_the_others_go_on(
         client.create_queue("later")
         wait_for_state(client, client.enqueue_job("later"), "completed")
         client.drop_queue("later", force=True)
+        client.enqueue_job("mail")
+        wait_until(lambda: caplog.text.count("has no queue later") == 2)
         client.create_queue("also later")
         wait_for_state(client, client.enqueue_job("also later"), "completed")
         wait_for_state(client, client.enqueue_job("mail"), "completed")
     said = [r for r in caplog.records if r.__dict__.get("pgbaton_event") == "no queue"]
     assert all(r.levelno == logging.ERROR for r in said)
     assert [r for r in said if "has no queue also later: it waits" in r.getMessage()]
-    assert len(said) == len({r.getMessage() for r in said})
+    assert len(said) == 3  # once each time that a queue goes missing
 
 
 def test_a_worker_of_missing_queues_only_waits_and_stops(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("pgbaton._runtime.engine.LOOK_AGAIN", 0.2)
+    monkeypatch.setattr("pgbaton._runtime.queues.LOOK_AGAIN", 0.2)
     worker = Worker(dsn)
     worker.handler("later")(lambda job: None)
     with running(worker) as it:

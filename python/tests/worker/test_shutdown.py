@@ -17,7 +17,7 @@ from typing import Any
 import process_handlers
 import psycopg
 import pytest
-from workers import PATIENCE, Running, running, wait_for_state, wait_until
+from workers import PATIENCE, Running, consumer_of, running, wait_for_state, wait_until
 
 from pgbaton import Client, RunningJob, Worker
 from pgbaton.worker import Counts
@@ -180,9 +180,9 @@ def test_what_was_claimed_and_not_started_goes_back(
     job_id = client.enqueue_job("orders", singleton_key="a")
     conn.execute("begin; lock table pgbaton.span in exclusive mode")
     with running(worker) as it:
-        wait_until(lambda: waits_for_a_lock(dsn, "claim_job_batch"))
+        wait_until(lambda: waits_for_a_lock(dsn, "report_and_claim"))
         it.stop()
-        wait_until(lambda: [engine for engine in worker._engines if engine._stop.is_set()])
+        wait_until(worker._supervisor.lifecycle.stopping.is_set)
         conn.execute("rollback")
         it.join()
     job = client.get_job(job_id)
@@ -190,40 +190,22 @@ def test_what_was_claimed_and_not_started_goes_back(
 
 
 @pytest.mark.parametrize("end", ["stopped", "cancelled"])
-def test_a_job_whose_key_is_busy_does_not_start_after_the_end(
-    dsn: str, client: Client, conn: psycopg.Connection[Any], end: str
-) -> None:
-    """The worker asks whether the other job of the key is still its own; the answer comes late."""
-    seen: list[int] = []
-    go_on = threading.Event()
-    worker = Worker(dsn, shutdown_timeout=timedelta(minutes=1))
+def test_a_job_that_waits_for_the_event_loop_does_not_start_after_the_end(dsn, client, end):
+    seen = []
+    worker = Worker(dsn)
+    first, second = client.enqueue_batch("mail", range(2))
 
     @worker.handler("mail")
-    def handle(job: RunningJob) -> None:
+    async def handle(job):
         seen.append(job.id)
-        go_on.wait()
+        [run] = [run for run in consumer_of(worker).context.slots.runs() if run.job.id == second]
+        worker.stop(now=True) if end == "stopped" else client.cancel_jobs(job_ids=[second])
+        wait_until(lambda: run.cancel_reason)
 
-    first = client.enqueue_job("mail", singleton_key="a")
-    with running(worker) as it:
-        wait_until(lambda: seen == [first])
-        conn.execute("begin; select from pgbaton.span where state = 'active' for update")
-        second = client.enqueue_job("mail", singleton_key="a")
-        wait_until(lambda: waits_for_a_lock(dsn, "extend_leases"))
-        [engine] = worker._engines
-        if end == "stopped":
-            it.stop()
-            wait_until(engine._stop.is_set)
-        else:  # as a heartbeat does
-            client.cancel_jobs(job_ids=[second])
-            [run] = [run for run in engine.held.values() if run.job.id == second]
-            engine._loop.call_soon_threadsafe(run.cancel, "cancelled")
-            wait_until(lambda: run.cancel_reason)
-        conn.execute("rollback")
-        wait_for_state(client, second, "retry" if end == "stopped" else "stopped")
-        go_on.set()
-        wait_for_state(client, first, "completed")
+    worker.run(burst=True)
+    job = client.get_job(second)
     assert seen == [first]
-    assert client.get_job(second).attempt == (0 if end == "stopped" else 1)
+    assert (job.state, job.attempt) == (("retry", 0) if end == "stopped" else ("stopped", 1))
 
 
 def test_a_worker_can_be_stopped_while_it_begins(
@@ -271,29 +253,19 @@ def test_a_run_that_is_cancelled_again_leaves_no_process_and_no_connection(
     async def program() -> None:
         task = asyncio.create_task(worker.run_async())
         await asyncio.to_thread(wait_for_state, client, job_id, "completed")
-        [engine] = worker._engines
-        has_begun, may_end = asyncio.Event(), asyncio.Event()
-
-        async def end_slowly() -> None:  # as a call does whose server does not answer
-            try:
-                await asyncio.Event().wait()
-            finally:
-                has_begun.set()
-                await may_end.wait()
-
-        slow = asyncio.create_task(end_slowly())
-        engine._beside.add(slow)
+        consumer, loop = consumer_of(worker), worker._supervisor.loop
+        may_end = threading.Event()
+        loop.call_soon_threadsafe(may_end.wait, PATIENCE)
         task.cancel()
-        await has_begun.wait()
+        while not worker._supervisor._is_stopped:
+            await asyncio.sleep(0)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
             await task
-        assert engine._connection._connection is not None
-        assert engine._connection._connection.closed
-        assert engine._listener is not None
-        assert not engine._listener.is_up
         may_end.set()
-        await asyncio.wait([slow])
+        wait_until(loop.is_closed)
+        assert consumer.context.database._connection.closed
+        assert not consumer.waiter.listener.is_up
 
     asyncio.run(program())
     with pytest.raises(ProcessLookupError):
@@ -334,8 +306,7 @@ def test_it_ends_in_time_whatever_the_server_does(
         wait_until(lambda: [w.asleep_at for w in client.list_workers()] not in ([], [None]))
         conn.execute("begin; lock table pgbaton.sleeper in access exclusive mode")
         try:
-            [engine] = worker._engines
-            engine._loop.call_soon_threadsafe(engine._work.set)
+            worker._supervisor.loop.call_soon_threadsafe(consumer_of(worker).context.wake.set)
             wait_until(lambda: waits_for_a_lock(dsn, ""))
             if way != "a lock":
                 backends += [
@@ -361,9 +332,9 @@ def test_a_call_that_takes_too_long_is_made_again(
     worker.handler("mail")(lambda job: None)
     conn.execute("begin; lock table pgbaton.sleeper in access exclusive mode")
     with running(worker):
-        wait_until(lambda: waits_for_a_lock(dsn, "wait_for_jobs"))
-        wait_until(lambda: not waits_for_a_lock(dsn, "wait_for_jobs"))
-        wait_until(lambda: waits_for_a_lock(dsn, "wait_for_jobs"))
+        wait_until(lambda: waits_for_a_lock(dsn, "wait_for_subscriptions"))
+        wait_until(lambda: not waits_for_a_lock(dsn, "wait_for_subscriptions"))
+        wait_until(lambda: waits_for_a_lock(dsn, "wait_for_subscriptions"))
         conn.execute("rollback")
         wait_for_state(client, client.enqueue_job("mail"), "completed")
 
@@ -408,7 +379,7 @@ def test_a_worker_runs_once_at_a_time(dsn: str, client: Client) -> None:
     worker = Worker(dsn)
     worker.handler("mail")(lambda job: None)
     with running(worker):
-        wait_until(lambda: worker._engines)
+        wait_until(lambda: worker._supervisor)
         with pytest.raises(ValueError, match="runs already"):
             asyncio.run(worker.run_async())
 

@@ -106,6 +106,12 @@ def test_the_workers_for_pgbouncer_work(client: Client, page: ModuleType, way: s
         wait_for_state(client, client.enqueue_job("mail"), "completed")
 
 
+def test_the_batch_handler(client, page):
+    ids = client.enqueue_batch("mail", [{"to": "you"}, {}])
+    page.bulk.run(burst=True)
+    assert [client.get_job(job_id).state for job_id in ids] == ["completed", "failed"]
+
+
 def test_the_stream_is_worked_off(client: Client, page: ModuleType) -> None:
     ids = client.enqueue_batch("mail", range(12), tags=["import"])
     asyncio.run(page.work_off(12))

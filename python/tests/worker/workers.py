@@ -113,3 +113,9 @@ class Proxy:
             with contextlib.suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)
         source.close()
+
+
+def consumer_of(worker):
+    """The parts of a running worker that has no queue_capacity."""
+    [consumer] = wait_until(lambda: worker._supervisor and worker._supervisor.consumers)
+    return consumer

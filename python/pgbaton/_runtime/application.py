@@ -1,0 +1,46 @@
+"""The application's event loop, as seen from the worker's control thread."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from typing import Any, TypeVar
+
+from pgbaton._runtime.hooks import Hooks
+
+T = TypeVar("T")
+
+
+class Application:
+    """Where async handlers, async hooks and the lifespan run. Created in that loop."""
+
+    def __init__(self, hooks: Hooks) -> None:
+        self.hooks = hooks
+        self.loop = asyncio.get_running_loop()
+        self.state: Any = None
+        """What the lifespan yielded."""
+        self._context = contextvars.copy_context()
+        self._tasks: set[asyncio.Task[None]] = set()
+
+    def spawn(self, work: Coroutine[Any, Any, None]) -> None:
+        """Starts a task with a fresh context. From the application's loop."""
+        task = self.loop.create_task(work, context=self._context.copy())
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def call(self, work: Coroutine[Any, Any, T]) -> T:
+        """Runs it in the application's loop. From the control thread."""
+        try:
+            future = asyncio.run_coroutine_threadsafe(work, self.loop)
+        except RuntimeError:  # the loop is closed
+            work.close()
+            raise
+        return await asyncio.wrap_future(future)
+
+
+def post(loop: asyncio.AbstractEventLoop, call: Callable[..., object], *arguments: Any) -> None:
+    """Schedules a call from any thread, unless the loop is closed."""
+    with suppress(RuntimeError):
+        loop.call_soon_threadsafe(call, *arguments)

@@ -1,0 +1,115 @@
+"""Batch handlers: one call for several jobs, with an outcome for each."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
+
+from pgbaton._runtime.coding import Coding
+from pgbaton._runtime.outcomes import Completed, Outcome, Stopped, of_error, of_result
+from pgbaton._runtime.running import FIELDS, Run, RunningJob
+
+
+@dataclass(frozen=True)
+class BatchFunction:
+    """The function of a batch handler, and the coding to apply to each of its jobs."""
+
+    function: Callable[[list[RunningJob]], Any]
+    coding: Coding
+
+    def __call__(self, jobs: Any) -> Any:
+        return self.function(jobs)
+
+
+class Batch:
+    """`call` is run like any handler; hooks and tracing see it as the first job."""
+
+    def __init__(self, runs: Sequence[Run]) -> None:
+        first = runs[0]
+        assert isinstance(first.handler.function, BatchFunction)
+        self._runs = runs
+        self._function = first.handler.function
+        self._rules = first.handler.rules
+        self._undecoded: dict[int, Outcome] = {}
+        self._returned: dict[int, Outcome] = {}
+        call = self._call_async if first.handler.kind == "async" else self._call
+        handler = replace(first.handler, function=call)
+        self.call = Run(RunningJob(*FIELDS(first.job)), handler, first.state, first.worker_id)
+        for run in runs:
+            run.interrupt = partial(self._interrupt, run)
+
+    def outcomes(self, of_call: Outcome) -> list[Outcome]:
+        """Concludes the runs. If the call did not complete, its outcome is that of each job."""
+        own = self._undecoded | (self._returned if isinstance(of_call, Completed) else {})
+        stopped = self.call.has_seen_cancel or any(run.has_seen_cancel for run in self._runs)
+        for run in self._runs:
+            if stopped and run.cancel_reason and self.call.cancel_reason:
+                run.has_seen_cancel = True
+            elif stopped and isinstance(of_call, Stopped):  # by another job's raise_if_cancelled
+                run.cancel_reason = run.cancel_reason or "shutdown"
+        return [run.conclude(own.get(run.job.id, of_call)) for run in self._runs]
+
+    def _interrupt(self, run: Run) -> None:
+        """A cancelled job does not interrupt the others; they are released if a lost one does."""
+        reason = run.cancel_reason
+        assert reason is not None
+        if reason != "cancelled" or all(other.cancel_reason for other in self._runs):
+            for other in self._runs:
+                other.cancel_reason = other.cancel_reason or (
+                    "shutdown" if reason == "lost" else reason
+                )
+            self.call.cancel(reason)
+
+    def _call(self, _: RunningJob) -> None:
+        with ExitStack() as stack:
+            if jobs := self._decode(stack):
+                self._note(jobs, self._function(jobs.copy()))
+
+    async def _call_async(self, _: RunningJob) -> None:
+        with ExitStack() as stack:
+            if jobs := self._decode(stack):
+                self._note(jobs, await self._function(jobs.copy()))
+
+    def _decode(self, stack: ExitStack) -> list[RunningJob]:
+        for run in self._runs:
+            try:
+                stack.enter_context(self._function.coding.decoded(run.job))
+            except Exception as error:
+                self._undecoded[run.job.id] = of_error(error, self._rules)
+        return [run.job for run in self._runs if run.job.id not in self._undecoded]
+
+    def _note(self, jobs: list[RunningJob], returned: object) -> None:
+        if returned is None:
+            return
+        by_id = {job.id: job for job in jobs}
+        if not isinstance(returned, Mapping) or not returned.keys() <= by_id.keys():
+            raise TypeError(
+                f"a batch handler returned {returned!r:.100}: return None, or a dict of results"
+                " and exceptions by the ids of its jobs"
+            )
+        for job_id, value in returned.items():
+            self._returned[job_id] = self._outcome(by_id[job_id], value)
+
+    def _outcome(self, job: RunningJob, value: object) -> Outcome:
+        if isinstance(value, BaseException):
+            return of_error(value, self._rules)
+        try:
+            return of_result(self._function.coding.result(job, value))
+        except Exception as error:
+            return of_error(error, self._rules)
+
+
+def calls_of(runs: Sequence[Run]) -> list[list[Run]]:
+    """The runs of each call of a handler, in the order of the claim."""
+    calls: list[list[Run]] = []
+    filling: dict[int, list[Run]] = {}
+    for run in runs:
+        call = filling.get(id(run.handler))
+        if call is None or len(call) >= (run.handler.max_size or 1):
+            calls.append(call := [])
+            filling[id(run.handler)] = call
+        call.append(run)
+    return calls

@@ -1,0 +1,141 @@
+"""Assembles, starts and shuts down the parts for the queues that share a capacity."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import Any
+
+import psycopg
+
+from pgbaton._runtime.context import Context
+from pgbaton._runtime.executor import Executor
+from pgbaton._runtime.fetcher import Fetcher
+from pgbaton._runtime.health import Health
+from pgbaton._runtime.heartbeat import Heartbeat
+from pgbaton._runtime.lease_failures import LeaseFailures
+from pgbaton._runtime.lifecycle import GRACE
+from pgbaton._runtime.observers import Observers
+from pgbaton._runtime.queues import Queues
+from pgbaton._runtime.renewer import Renewer
+from pgbaton._runtime.reporter import Reporter
+from pgbaton._runtime.waiter import Waiter
+
+
+class Consumer:
+    """The database lists each consumer as a worker."""
+
+    def __init__(self, context: Context, queues: list[str]) -> None:
+        self.context = context
+        self.queues = Queues(context, queues)
+        self.observers = Observers(context)
+        self.reporter = Reporter(context, self.observers)
+        self.executor = Executor(context, self.reporter)
+        self.renewer = Renewer(context, self.executor.expect_end)
+        self.waiter = Waiter(context, self.queues)
+        self.heartbeat = Heartbeat(context)
+        self.lease_failures = LeaseFailures(context, queues, self.observers)
+        self._fetching: asyncio.Task[None] | None = None
+        self._may_be_listed = False
+
+    @property
+    def health(self) -> Health:
+        context = self.context
+        is_live = context.slots.is_live
+        is_claiming = self._fetching is not None and context.lifecycle.allowance(1) > 0
+        return Health(is_live, is_live and is_claiming and context.database.is_responsive)
+
+    async def connect(self) -> None:
+        """An error here means a wrong set-up, so nothing is retried."""
+        self._may_be_listed = True  # also if the call is cancelled
+        try:
+            await self.heartbeat.send()
+        except Exception:
+            self._may_be_listed = False
+            raise
+        if self.context.settings.create_queues:
+            await self.queues.create_missing()
+        await self.queues.load()
+
+    async def start(self) -> None:
+        context = self.context
+        await self.lease_failures.drain()
+        fetcher = Fetcher(
+            context,
+            self.queues,
+            self.executor,
+            self.reporter,
+            self.renewer,
+            self.waiter,
+            self.heartbeat.claimed.set,
+        )
+        self._fetching = context.spawn(fetcher.serve())
+        context.spawn(self.heartbeat.serve())
+        context.spawn(self.lease_failures.serve())
+        message = (
+            f"takes jobs of {', '.join(self.queues.names)}, {context.settings.capacity} at once"
+        )
+        context.log.worker(logging.INFO, "started", message)
+
+    async def shut_down(self) -> None:
+        context = self.context
+        message = f"stops, {len(context.slots.occupied)} jobs still run"
+        try:
+            if self._fetching is not None:
+                context.log.worker(logging.INFO, "stopping", message)
+                await self._drain(self._fetching)
+        finally:
+            await self._close()
+
+    async def _drain(self, fetching: asyncio.Task[None]) -> None:
+        """Lets handlers end, then interrupts them, then releases what is left."""
+        context, lifecycle = self.context, self.context.lifecycle
+        now = context.spawn(lifecycle.stopping_now.wait())
+        await asyncio.wait(
+            [now, fetching], timeout=lifecycle.patience, return_when=asyncio.FIRST_COMPLETED
+        )
+        for step in (self.executor.interrupt, self.executor.abandon):
+            step()
+            await asyncio.wait([fetching], timeout=GRACE)
+        if fetching.done() and self.reporter.pending:  # the fetcher broke
+            sending = context.spawn(self.reporter.send_alone(self.reporter.take()))
+            await asyncio.wait([sending], timeout=GRACE)
+        await asyncio.wait([context.spawn(self.lease_failures.finish())], timeout=GRACE)
+        if self.observers.running:
+            await asyncio.wait(self.observers.running, timeout=lifecycle.patience)
+
+    async def _close(self) -> None:
+        context = self.context
+        self.renewer.close()
+        for task in context.tasks:
+            task.cancel()
+        self.executor.runner.close()
+        context.threads.close()
+        await self._within_grace(*context.tasks)
+        if context.app.hooks.at_thread_end:
+            await context.threads.ended(GRACE)
+        if self._may_be_listed:
+            await self._within_grace(context.spawn(self._unregister()))
+        await self._within_grace(context.spawn(self.waiter.listener.close()))
+        await self.renewer.spare.close()
+        await context.database.close()
+
+    async def _unregister(self) -> None:
+        context = self.context
+        try:
+            await context.database.client.unregister_worker(context.settings.worker_id)
+        except psycopg.Error as error:
+            context.log.worker(logging.INFO, "not unregistered", f"is listed for a while: {error}")
+
+    async def _within_grace(self, *tasks: asyncio.Task[Any]) -> None:
+        """Waits for them, then cancels them, then breaks their connections off."""
+        late, rounds = set(tasks), 0
+        while late := late and (await asyncio.wait(late, timeout=GRACE))[1]:
+            rounds += 1
+            for task in late:
+                task.cancel()
+            if rounds > 1:
+                self.context.log.worker(logging.WARNING, "broken off", "gets no answer: breaks off")
+                self.context.database.break_off()
+                self.renewer.spare.break_off()
+                self.waiter.listener.break_off()

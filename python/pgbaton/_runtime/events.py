@@ -1,0 +1,89 @@
+"""A worker's log records."""
+
+from __future__ import annotations
+
+import logging
+from typing import Any
+
+import psycopg
+
+from pgbaton._logging import Block
+from pgbaton._runtime.outcomes import Failed, Retry, can_be_logged
+from pgbaton._text import sentence
+from pgbaton.models import ClaimedJob, OnExhausted, QueueInfo, elapsed
+
+log = logging.getLogger("pgbaton.worker")
+
+
+class EventLog:
+    """Each record names its event in the field `pgbaton_event`."""
+
+    def __init__(self, worker_id: str) -> None:
+        self._worker_id = worker_id
+        self.fifo_queues: dict[str, QueueInfo] = {}
+
+    def worker(self, level: int, event: str, message: str) -> None:
+        extra = {"pgbaton_event": event, "worker_id": self._worker_id}
+        log.log(level, "worker %s %s", self._worker_id, message, extra=extra)
+
+    def job(self, level: int, event: str, job: ClaimedJob, message: str) -> None:
+        log.log(level, "%s %s", _name(job), message, extra=self._fields(event, job))
+
+    def problem(self, level: int, event: str, job: ClaimedJob, message: str, **more: str) -> None:
+        """About storing the job's outcome."""
+        log.log(level, "%s: %s", _name(job), message, extra=self._fields(event, job) | more)
+
+    def failure(self, job: ClaimedJob, failed: Failed, is_final: bool) -> None:
+        most = "" if job.max_attempts is None else f" of {job.max_attempts}"
+        what = f"failed{' for good' if is_final else ''}, attempt {job.attempt}{most}"
+        error = failed.error if failed.error is not None and can_be_logged(failed.error) else None
+        has_traceback = error is not None and error.__traceback__ is not None
+        log.log(
+            logging.ERROR if is_final else logging.WARNING,
+            "%s %s%s",
+            _name(job),
+            f"{what}: {failed.message}",
+            Block(f"\n{failed.report}") if failed.report and not has_traceback else "",
+            extra=self._fields("failed", job),
+            exc_info=None if isinstance(error, Retry) and not is_final else error,
+        )
+        if (queue := self.fifo_queues.get(job.queue)) is None:
+            return
+        if not is_final:
+            message = f"waiting for attempt {job.attempt + 1} of job {job.id} to complete"
+            self._fifo(logging.INFO, job, f"blocked - {message}")
+        elif queue.on_exhausted is OnExhausted.BLOCK:
+            message = f"job {job.id} failed for good: retry_job, skip_job or delete_job"
+            self._fifo(logging.ERROR, job, f"blocked - {message}")
+
+    def retry(self, job: ClaimedJob) -> None:
+        if job.queue in self.fifo_queues:
+            age = elapsed(job.created_at, job.claimed_at).total_seconds()
+            most = "unlimited" if job.max_attempts is None else job.max_attempts - 1
+            message = f"blocked for {age:.0f}s - current attempt on retry {job.attempt - 1}/{most}"
+            self._fifo(logging.WARNING, job, message)
+
+    def _fifo(self, level: int, job: ClaimedJob, message: str) -> None:
+        key = f"[FIFO] {job.queue}/{job.singleton_key}"
+        log.log(level, "%s %s", key, message, extra=self._fields("fifo", job))
+
+    def _fields(self, event: str, job: ClaimedJob) -> dict[str, Any]:
+        return {
+            "pgbaton_event": event,
+            "worker_id": self._worker_id,
+            "job_id": job.id,
+            "queue": job.queue,
+            "job_type": job.job_type,
+            "singleton_key": job.singleton_key,
+            "attempt": job.attempt,
+            "max_attempts": job.max_attempts,
+        }
+
+
+def _name(job: ClaimedJob) -> str:
+    return f"job {job.id} of queue {job.queue}"
+
+
+def describe(error: BaseException) -> str:
+    """Without the server's call stack."""
+    return sentence(error) if isinstance(error, psycopg.Error) else str(error)

@@ -1,0 +1,39 @@
+"""A worker's handlers by queue and job type."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from pgbaton._protocol import Subscription
+from pgbaton._runtime.running import Handler
+from pgbaton.models import ClaimedJob
+
+
+class Handlers:
+    """The job type None takes the jobs of its queue that no other handler takes."""
+
+    def __init__(self) -> None:
+        self._handlers: dict[str, dict[str | None, Handler]] = {}
+
+    def add(self, queue: str, job_type: str | None, handler: Handler) -> None:
+        of_queue = self._handlers.setdefault(queue, {})
+        if job_type in of_queue:
+            raise ValueError(f"queue {queue} has a handler for job type {job_type!r} already")
+        of_queue[job_type] = handler
+
+    def find(self, job: ClaimedJob) -> Handler:
+        """For a job that was claimed by `subscriptions`."""
+        of_queue = self._handlers[job.queue]
+        return of_queue.get(job.job_type) or of_queue[None]
+
+    @property
+    def queues(self) -> list[str]:
+        return sorted(self._handlers)
+
+    def job_types(self, queue: str) -> list[str] | None:
+        """None stands for all."""
+        types = self._handlers[queue]
+        return None if None in types else sorted(map(str, types))
+
+    def subscriptions(self, queues: Iterable[str]) -> list[Subscription]:
+        return [(queue, kind) for queue in queues for kind in self.job_types(queue) or (None,)]

@@ -1,0 +1,104 @@
+"""When a worker stops: on request, at the end of a burst, or at a bound."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from contextlib import suppress
+from mmap import PAGESIZE
+from pathlib import Path
+
+from pgbaton._runtime.events import EventLog
+from pgbaton._runtime.settings import Settings
+
+GRACE = 2.0
+"""Seconds that interrupted handlers get to end, and the last calls to succeed."""
+
+
+class Lifecycle:
+    """Shared by the fetchers of a worker, each of which is known by the event that wakes it."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.stopping = asyncio.Event()
+        self.stopping_now = asyncio.Event()
+        self.is_retiring = False
+        """A bound was reached: nothing more is claimed, and running jobs take their time."""
+        self.refused_queues: set[str] = set()
+        """Those whose first claim failed as it does with a wrong set-up."""
+        self._settings = settings
+        self._is_asked = False
+        self._jobs_left = settings.max_jobs
+        self._fetchers: set[asyncio.Event] = set()
+        self._drained: set[asyncio.Event] = set()
+
+    @property
+    def patience(self) -> float:
+        """Seconds that the application's code gets to end."""
+        seconds = self._settings.shutdown_timeout.total_seconds()
+        return GRACE if self.stopping_now.is_set() else max(GRACE, seconds)
+
+    def add_fetcher(self) -> asyncio.Event:
+        self._fetchers.add(wake := asyncio.Event())
+        return wake
+
+    def request_stop(self, now: bool) -> None:
+        """The second request does not wait for handlers."""
+        if now or self._is_asked:
+            self.stopping_now.set()
+        self._is_asked = True
+        self.stop()
+
+    def stop(self) -> None:
+        self.stopping.set()
+        self._wake_all()
+
+    def allowance(self, wanted: int) -> int:
+        """How many of them may be claimed."""
+        if self.is_retiring or self.stopping.is_set():
+            return 0
+        return wanted if self._jobs_left is None else min(wanted, self._jobs_left)
+
+    def note_claimed(self, jobs: int) -> None:
+        if self._jobs_left is not None:
+            self._jobs_left -= jobs
+            if self._jobs_left <= 0:
+                self._retire(f"has claimed {self._settings.max_jobs} jobs")
+
+    def check_memory(self) -> None:
+        """Called after jobs only, so that a bound that is too low cannot stop all work."""
+        bound = self._settings.max_memory
+        if bound is not None and (used := resident_memory()) > bound:
+            self._retire(f"uses {used} bytes of memory")
+
+    def note_reported(self, fetcher: asyncio.Event) -> None:
+        """In a burst the other fetchers look again, since these jobs may have made work."""
+        if self._settings.burst:
+            self._drained.clear()
+            for other in self._fetchers - {fetcher}:
+                other.set()
+
+    async def drained(self, fetcher: asyncio.Event) -> None:
+        """Waits until the fetcher is woken. The last one to come here stops the worker."""
+        self._drained.add(fetcher)
+        if self._drained == self._fetchers:
+            self.stop()
+        await fetcher.wait()
+        self._drained.discard(fetcher)
+
+    def _retire(self, reason: str) -> None:
+        if not self.is_retiring:
+            self.is_retiring = True
+            message = f"{reason}: it ends after its running jobs"
+            EventLog(self._settings.worker_id).worker(logging.INFO, "restart", message)
+            self._wake_all()
+
+    def _wake_all(self) -> None:
+        for fetcher in self._fetchers:
+            fetcher.set()
+
+
+def resident_memory(pid: int | str = "self") -> int:
+    """Bytes; 0 if the process is gone or the system has no /proc."""
+    with suppress(OSError):
+        return int(Path(f"/proc/{pid}/statm").read_bytes().split()[1]) * PAGESIZE
+    return 0

@@ -1,0 +1,120 @@
+"""Collects outcomes, and acts on what the server made of them."""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import psycopg
+
+from pgbaton._runtime.context import Context
+from pgbaton._runtime.events import log
+from pgbaton._runtime.observers import Observers
+from pgbaton._runtime.outcomes import Completed, Failed, Outcome
+from pgbaton._runtime.reports import count_of, failure_instead, report_of
+from pgbaton._runtime.running import Run
+from pgbaton._runtime.slots import Slot
+from pgbaton.models import Exchange, JobReport, JobState, ReportedJob
+
+REFUSALS = (psycopg.Error, TypeError, ValueError)
+"""Raised for what cannot be stored, or not even sent."""
+
+
+class Pending(NamedTuple):
+    slot: Slot
+    run: Run
+    outcome: Outcome
+
+
+class Reporter:
+    """The fetcher sends what is pending along with its next claim."""
+
+    def __init__(self, context: Context, observers: Observers) -> None:
+        self.pending: list[Pending] = []
+        self.counts: Counter[str] = Counter()
+        self._context = context
+        self._database = context.database
+        self._observers = observers
+
+    def add(self, slot: Slot, run: Run, outcome: Outcome) -> None:
+        slot.unreported.add(run)
+        self.pending.append(Pending(slot, run, outcome))
+
+    def take(self) -> list[Pending]:
+        taken, self.pending = self.pending, []
+        return [one for one in taken if not one.slot.is_broken]
+
+    def reports(self, sent: Sequence[Pending]) -> list[JobReport]:
+        keep_stacks = self._context.settings.keep_stacks
+        return [report_of(run.job, outcome, keep_stacks) for _, run, outcome in sent]
+
+    async def settle(self, sent: Sequence[Pending], exchange: Exchange, is_repeated: bool) -> None:
+        """`is_repeated`: an earlier call, whose answer was lost, may have stored them."""
+        for (slot, run, outcome), answer in zip(sent, exchange.reported, strict=True):
+            slot.unreported.discard(run)
+            if answer.verdict == "ok" or await self._was_stored(run, outcome, answer, is_repeated):
+                self._count(run, outcome, answer.state)
+                continue
+            slot.lose()
+            message = f"{answer.verdict}, so its outcome {type(outcome).__name__} was dropped"
+            self._context.log.problem(
+                logging.WARNING, "dropped", run.job, message, verdict=answer.verdict
+            )
+
+    async def send_alone(self, sent: Sequence[Pending]) -> None:
+        """Without a claim. Outcomes that the database refuses are found by bisection."""
+        sent = [one for one in sent if not one.slot.is_broken]
+        calls = 0
+
+        async def call() -> Exchange:
+            nonlocal calls
+            calls += 1
+            return await self._database.client.report_and_claim(self.reports(sent))
+
+        if not sent:
+            return
+        try:
+            exchange = await self._database.retrying(call)
+        except REFUSALS as error:
+            if len(sent) == 1:
+                await self._replace(sent[0], error)
+            else:
+                await self.send_alone(sent[: len(sent) // 2])
+                await self.send_alone(sent[len(sent) // 2 :])
+        else:
+            await self.settle(sent, exchange, calls > 1)
+
+    async def _replace(self, refused: Pending, error: Exception) -> None:
+        slot, run, outcome = refused
+        message = f"its outcome could not be stored: {error}"
+        self._context.log.problem(logging.ERROR, "not stored", run.job, message)
+        slot.lose()
+        if (failure := failure_instead(outcome, error)) is not None:
+            await self.send_alone([Pending(slot, run, failure)])
+        slot.is_broken = True
+
+    async def _was_stored(
+        self, run: Run, outcome: Outcome, answer: ReportedJob, is_repeated: bool
+    ) -> bool:
+        """By the earlier call, or by a handler that completed its job itself."""
+        if isinstance(outcome, Completed) != (answer.state is JobState.COMPLETED):
+            return False
+        if is_repeated or not isinstance(outcome, Completed):
+            return is_repeated
+        try:
+            found = await self._database.retrying(lambda: self._database.client.get_job(run.job.id))
+        except psycopg.Error:  # the role may not read jobs
+            return False
+        return found.claimed_at == run.job.claimed_at
+
+    def _count(self, run: Run, outcome: Outcome, state: JobState | None) -> None:
+        kind = count_of(outcome, state)
+        self.counts[kind] += 1
+        if isinstance(outcome, Failed) and kind != "stopped":
+            self._observers.tell(run.job, outcome, is_final=kind == "failed")
+        elif log.isEnabledFor(logging.DEBUG):
+            self._context.log.job(
+                logging.DEBUG, "ended", run.job, f"ended: {type(outcome).__name__}"
+            )

@@ -1,0 +1,49 @@
+"""Outcomes in the terms of the worker protocol; shared by workers and `testing.run_jobs`."""
+
+from __future__ import annotations
+
+from pgbaton._runtime.outcomes import Completed, Failed, Outcome, Released, cleaned
+from pgbaton.models import ClaimedJob, JobReport, JobState
+
+
+def report_of(job: ClaimedJob, outcome: Outcome, keep_stacks: bool) -> JobReport:
+    if isinstance(outcome, Completed):
+        return JobReport(job.id, job.lease_token, result=outcome.result)
+    if isinstance(outcome, Failed):
+        return JobReport(
+            job.id,
+            job.lease_token,
+            "failed",
+            error_message=outcome.message,
+            error_stack=(outcome.report or None) if keep_stacks else None,
+            retryable=not outcome.is_permanent,
+            run_in=outcome.retry_in,
+        )
+    if not isinstance(outcome, Released):
+        return JobReport(job.id, job.lease_token, "cancelled")
+    if outcome == Released():
+        return JobReport(job.id, job.lease_token, "released")
+    return JobReport(job.id, job.lease_token, "deferred", run_in=outcome.run_in)
+
+
+def count_of(outcome: Outcome, state: JobState | None) -> str:
+    """The field of `Counts` for an outcome that left its job in that state."""
+    if isinstance(outcome, Completed):
+        return "completed"
+    if state is JobState.STOPPED or not isinstance(outcome, Failed | Released):
+        return "stopped"
+    if isinstance(outcome, Failed):
+        return "failed" if state is JobState.FAILED else "retried"
+    return "given_back"
+
+
+def failure_instead(outcome: Outcome, error: Exception) -> Failed | None:
+    """What can be stored of an outcome whose result or delay the database refuses."""
+    if isinstance(outcome, Completed):
+        return Failed(cleaned(f"its result could not be stored: {error}"))
+    if isinstance(outcome, Released):
+        return Failed(cleaned(f"its delay could not be stored: {error}"))
+    if isinstance(outcome, Failed) and outcome.retry_in is not None:
+        message = f"{outcome.message} (its delay could not be stored: {error})"
+        return Failed(cleaned(message), report=outcome.report)
+    return None

@@ -1,0 +1,78 @@
+"""A worker's capacity, and what occupies it."""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from pgbaton._runtime.running import Run
+from pgbaton._runtime.settings import Settings
+
+BLOCKED_KEY_LIMIT = 300.0
+"""Seconds for which a hung handler may hold up its key before the worker counts as dead."""
+
+
+@dataclass(eq=False, slots=True)
+class Slot:
+    """One unit of capacity: a job, or a key batch."""
+
+    runs: deque[Run]
+    """Those that have not ended, in order. Only the control thread changes it."""
+    identity: tuple[object, ...]
+    """The key if it is exclusive, else the job."""
+    is_exclusive: bool
+    unreported: set[Run] = field(default_factory=set)
+    """Those that have ended and wait for their report."""
+    is_overdue: bool = False
+    """Its handler exceeded its timeout, so the lease is left to expire."""
+    is_expired: bool = False
+    is_broken: bool = False
+    """A job did not complete, so the rest of the key batch is back in the queue."""
+    blocks_since: float | None = None
+    """When another claim of its identity was first turned away."""
+
+    @property
+    def is_given_up(self) -> bool:
+        return self.is_expired or self.runs[0].is_lost
+
+    def lose(self) -> None:
+        """From any thread."""
+        for run in reversed(self.runs.copy()):
+            run.lose()
+
+
+class Slots:
+    """A slot is free once its handlers have ended. Hung ones are replaced up to a bound."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.occupied: set[Slot] = set()
+        self.hung: set[Slot] = set()
+        self._capacity = settings.capacity
+        bound = settings.max_hung_threads
+        self._max_hung = settings.capacity if bound is None else bound
+
+    @property
+    def free(self) -> int:
+        return self._capacity - len(self.occupied) + min(len(self.hung), self._max_hung)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no outcome is worth waiting for."""
+        return all(slot in self.hung and slot.is_given_up for slot in self.occupied)
+
+    @property
+    def is_live(self) -> bool:
+        long_ago = time.monotonic() - BLOCKED_KEY_LIMIT
+        return len(self.hung) <= self._max_hung and not any(
+            slot.blocks_since is not None and slot.blocks_since < long_ago for slot in self.hung
+        )
+
+    def runs(self) -> Iterator[Run]:
+        return (run for slot in self.occupied for run in slot.runs)
+
+    def vacate(self, slot: Slot) -> None:
+        slot.runs.clear()
+        self.occupied.discard(slot)
+        self.hung.discard(slot)

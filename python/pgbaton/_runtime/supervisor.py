@@ -1,0 +1,156 @@
+"""One run of a worker.
+
+Claims, reports, lease renewals and deadlines have an event loop of their own, in the control
+thread. So they go on while a handler blocks the application's loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import logging
+from collections import Counter
+from concurrent.futures import Future
+from dataclasses import replace
+from threading import Thread
+from typing import Any
+
+from pgbaton._runtime.application import Application, post
+from pgbaton._runtime.consumer import Consumer
+from pgbaton._runtime.context import Context
+from pgbaton._runtime.handlers import Handlers
+from pgbaton._runtime.health import Health, answering
+from pgbaton._runtime.hooks import Hooks, Life
+from pgbaton._runtime.lifecycle import Lifecycle
+from pgbaton._runtime.settings import Counts, Settings
+from pgbaton._runtime.timers import start_timers
+
+
+class Supervisor:
+    """Created and run in the application's loop."""
+
+    def __init__(self, settings: Settings, handlers: Handlers, hooks: Hooks) -> None:
+        self.lifecycle = Lifecycle(settings)
+        self.consumers: list[Consumer] = []
+        self.loop = asyncio.SelectorEventLoop()  # psycopg cannot use Windows' default
+        self._settings = settings
+        self._handlers = handlers
+        self._app = Application(hooks)
+        self._life = Life(hooks.lifespan) if hooks.lifespan else None
+        self._is_stopped = False
+
+    @property
+    def needs_restart(self) -> bool:
+        return self.lifecycle.is_retiring and not self._is_stopped and not self._settings.burst
+
+    def stop(self, now: bool) -> None:
+        """From any thread."""
+        self._is_stopped = True
+        post(self.loop, self.lifecycle.request_stop, now)
+
+    async def run(self, health: str | None) -> Counts:
+        result: Future[Counts] = Future()
+        thread = Thread(
+            target=contextvars.copy_context().run,
+            args=[self._control, result],
+            name="pgbaton-control",
+            daemon=True,
+        )
+        try:
+            async with answering(health, self._check):
+                thread.start()
+                counts = await self._wait(asyncio.wrap_future(result))
+        finally:
+            if thread.ident is None:
+                self.loop.close()
+        for consumer in self.consumers:
+            consumer.context.log.worker(logging.INFO, "stopped", "has stopped")
+        return counts
+
+    async def _wait(self, result: asyncio.Future[Counts]) -> Counts:
+        """After a second cancellation the control thread cleans up by itself."""
+        try:
+            return await asyncio.shield(result)
+        except asyncio.CancelledError:
+            self.stop(now=True)
+            await asyncio.wait([result])
+            raise
+        finally:
+            if self._life is not None:
+                await self._life.end(self.lifecycle.patience)
+
+    async def _check(self) -> Health:
+        """Asks the control thread, so a probe gets no answer if either loop is stuck."""
+        if self.lifecycle.stopping.is_set():
+            return Health(True, False)
+        answer: Future[Health] = Future()
+        answer.set_running_or_notify_cancel()
+        post(self.loop, lambda: answer.set_result(self._health()))
+        return await asyncio.wrap_future(answer)
+
+    def _health(self) -> Health:
+        parts = [consumer.health for consumer in self.consumers]
+        has_queue = any(consumer.queues.healthy for consumer in self.consumers)
+        return Health(all(p.is_live for p in parts), has_queue and all(p.is_ready for p in parts))
+
+    def _control(self, result: Future[Counts]) -> None:
+        try:
+            with asyncio.Runner(loop_factory=lambda: self.loop) as runner:
+                counts = runner.run(self._serve())
+        except BaseException as error:
+            result.set_exception(error)
+        else:
+            result.set_result(counts)
+
+    async def _serve(self) -> Counts:
+        self.consumers = self._make_consumers()
+        self.loop.set_exception_handler(self._on_loop_error)
+        starting = self.consumers[0].context.spawn(self._start())
+        await self.lifecycle.stopping.wait()
+        starting.cancel()
+        await asyncio.gather(*(consumer.shut_down() for consumer in self.consumers))
+        counts: Counter[str] = Counter()
+        for consumer in self.consumers:
+            if self._settings.burst and consumer.queues.errors:
+                consumer.context.fail(next(iter(consumer.queues.errors.values())))
+            if consumer.context.error is not None:
+                raise consumer.context.error
+            counts += consumer.reporter.counts
+        return Counts(**counts)
+
+    async def _start(self) -> None:
+        first = self.consumers[0].context
+        try:
+            for consumer in self.consumers:
+                await consumer.connect()
+            if self._life is not None:
+                self._app.state = await self._app.call(self._life.begin())
+            await start_timers(first)
+            for consumer in self.consumers:
+                await consumer.start()
+        except Exception as error:  # not logged: the worker never started, and its caller is told
+            if not self.lifecycle.stopping.is_set():
+                first.error = error
+                self.lifecycle.stop()
+
+    def _on_loop_error(self, loop: asyncio.AbstractEventLoop, details: dict[str, Any]) -> None:
+        """A callback that raised may have left a slot occupied for good."""
+        loop.default_exception_handler(details)
+        if "handle" in details and "exception" in details:
+            self.consumers[0].context.fail(details["exception"])
+
+    def _make_consumers(self) -> list[Consumer]:
+        """One for each queue with a capacity of its own, and one for the others."""
+        settings = self._settings
+        parts = [
+            (replace(settings, worker_id=f"{settings.worker_id} {queue}", capacity=own), [queue])
+            for queue, own in settings.queue_capacity.items()
+        ]
+        if shared := [
+            name for name in self._handlers.queues if name not in settings.queue_capacity
+        ]:
+            parts.insert(0, (settings, shared))
+        return [
+            Consumer(Context(own, self._handlers, self._app, self.lifecycle), queues)
+            for own, queues in parts
+        ]

@@ -1,0 +1,68 @@
+"""How a consumer waits for work: by notification or by polling."""
+
+from __future__ import annotations
+
+import random
+from datetime import timedelta
+
+import psycopg
+
+from pgbaton._listening.listener import Listener, watchful
+from pgbaton._listening.slumber import HELD, POLL, Slumber
+from pgbaton._listening.waiting import happens
+from pgbaton._runtime.context import Context
+from pgbaton._runtime.queues import Queues
+from pgbaton.models import Sleep
+
+LONGEST_SLEEP = timedelta(days=1)
+"""The server's limit."""
+
+
+class Waiter:
+    """Polls in a burst, behind a transaction pooler, and when told not to listen."""
+
+    def __init__(self, context: Context, queues: Queues) -> None:
+        settings = context.settings
+        self._context = context
+        self._queues = queues
+        self._may_listen = settings.listen_dsn is not None
+        self.listener = Listener(watchful(settings.listen_dsn or settings.dsn))
+        self._slumber = Slumber(self.listener, context.wake, self._register)
+
+    def found(self) -> None:
+        self._slumber.found()
+
+    async def wait(self, advised: float) -> None:
+        """Until a claim or a report is worthwhile; `advised` is the last claim's answer."""
+        settings = self._context.settings
+        every = settings.poll_every.total_seconds()
+        if settings.burst or self.listener.is_pooled:
+            every = min(every, POLL)
+        elif self._may_listen:
+            return await self._listen()
+        await self._sleep(min(advised, every * random.uniform(0.5, 1)))  # noqa: S311
+
+    async def _listen(self) -> None:
+        try:
+            while not await self._sleep(await self._slumber.seconds()):
+                if self._slumber.has_found or self.listener.is_pooled:
+                    return
+        except psycopg.Error:  # the next claim finds out which queue is at fault
+            await self._sleep(HELD)
+
+    async def _sleep(self, seconds: float) -> bool:
+        """Whether it was cut short."""
+        retry = self._queues.seconds_to_retry
+        return await happens(self._context.wake, min(seconds, retry)) or retry <= seconds
+
+    async def _register(self) -> Sleep:
+        context, settings = self._context, self._context.settings
+        return await context.database.retrying(
+            lambda: context.database.client.wait_for_subscriptions(
+                settings.worker_id,
+                context.handlers.subscriptions(self._queues.healthy),
+                settings.tags,
+                min(settings.poll_every, LONGEST_SLEEP),
+            ),
+            until=context.wake,
+        )

@@ -1,0 +1,121 @@
+"""Worker processes under kills, black holes, hangs and restarts keep their own writes in order."""
+
+import subprocess
+import sys
+from contextlib import ExitStack, closing
+from datetime import timedelta
+from pathlib import Path
+
+import psycopg
+import pytest
+from invariants import assert_sound
+from outages import BlackHole
+from workers import wait_for_state, wait_until
+
+from pgbaton import Client
+from pgbaton.embedded import temporary_server
+from pgbaton.install import install
+
+KEYS = {"a": "async", "b": "async", "c": "async", "d": "program"}
+FAULTS = ["partition", "kill", "restart", "black hole", "hang"]
+JOBS = 4
+"""Of each key in each round; the second one hangs."""
+
+
+class Node:
+    """A worker process behind a proxy of its own."""
+
+    def __init__(self, dsn, *arguments):
+        self.proxy = BlackHole(dsn)
+        program = Path(__file__).with_name("soak_worker.py")
+        self._command = [sys.executable, program, self.proxy.dsn, *map(str, arguments)]
+        self.process = subprocess.Popen(self._command)
+
+    def is_named(self, worker_id):
+        return f"-{self.process.pid}-" in worker_id
+
+    def replace(self):
+        self._kill()
+        self.process = subprocess.Popen(self._command)
+
+    def close(self):
+        self._kill()
+        self.proxy.close()
+
+    def _kill(self):
+        self.process.kill()
+        self.process.wait()
+
+
+def writes_of(journal, key):
+    """Lease token and job number of each write."""
+    rows = map(str.split, journal.read_text().split("\n")[:-1])
+    return [(int(token), int(n)) for its_key, token, n in rows if its_key == key]
+
+
+def run_round(server, client, nodes, journal, first, fault):
+    def is_up(node):
+        return any(node.is_named(w.worker_id) and w.asleep_at for w in client.list_workers())
+
+    wait_until(lambda: all(map(is_up, nodes)), "both workers")
+    payloads = [{"n": first + n, "hangs": n == 1} for n in range(JOBS)]
+    ids = [
+        client.enqueue_batch("soak", payloads, [key] * JOBS, job_type=kind)
+        for key, kind in KEYS.items()
+    ]
+    wait_until(lambda: any(n > first for _, n in writes_of(journal, "d")), "a hanging program")
+    holder = wait_until(lambda: client.get_job(ids[-1][1]).worker_id)
+    [victim] = [node for node in nodes if node.is_named(holder)]
+    if fault == "kill":
+        victim.replace()
+    elif fault == "restart":
+        server.stop()
+        server.start()
+        for node in nodes:
+            node.proxy.retarget(server.dsn(tcp=True))
+    elif fault != "hang":
+        victim.proxy.swallow(new_too=fault == "partition")
+    for of_key in ids:
+        wait_for_state(client, of_key[-1], "completed")
+    if fault == "partition":
+        victim.proxy.swallow()
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize(
+    ("rounds", "key_batch_size"),
+    [
+        pytest.param(4, 1, marks=pytest.mark.slow),
+        pytest.param(15, 1, marks=pytest.mark.proof),
+        pytest.param(10, 3, marks=pytest.mark.proof),
+    ],
+)
+def test_writes_stay_in_order(tmp_path, rounds, key_batch_size):
+    journal = tmp_path / "journal"
+    journal.touch()
+    with (
+        temporary_server(durable=True) as server,
+        Client(server.dsn) as client,
+        ExitStack() as stack,
+    ):
+        install(server.dsn())
+        client.create_fifo_queue(
+            "soak", lease=timedelta(seconds=4), retry_delay=timedelta(0), max_attempts=None
+        )
+        nodes = [
+            stack.enter_context(closing(Node(server.dsn(tcp=True), journal, key_batch_size)))
+            for _ in range(2)
+        ]
+        for n in range(rounds):
+            run_round(server, client, nodes, journal, n * JOBS, FAULTS[n % len(FAULTS)])
+        assert [node.process.poll() for node in nodes] == [None, None]
+        stack.close()
+        with psycopg.connect(server.dsn(), autocommit=True) as conn:
+            assert_sound(conn)
+    for key in KEYS:
+        writes = writes_of(journal, key)
+        numbers = [n for _, n in writes]
+        assert writes == sorted(writes), "an attempt wrote after a later one had begun"
+        assert list(dict.fromkeys(numbers)) == list(range(rounds * JOBS))
+        if key_batch_size == 1:  # a key batch is repeated from its first unreported job
+            assert numbers == sorted(numbers)

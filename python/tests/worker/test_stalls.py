@@ -1,0 +1,169 @@
+"""Black holes, blocked loops, hung threads and broken queues."""
+
+import asyncio
+import threading
+from contextlib import closing
+from datetime import timedelta
+
+import psycopg
+import pytest
+from outages import BlackHole, outage
+from workers import PATIENCE, running, terminate_all, wait_for_state, wait_until
+
+from pgbaton import Client, UnknownQueue, Worker
+from pgbaton._runtime.health import answer
+
+SECOND = timedelta(seconds=1)
+
+
+@pytest.fixture
+def proxy(dsn):
+    with closing(BlackHole(dsn)) as proxy:
+        yield proxy
+
+
+def probes(worker):
+    health = asyncio.run(wait_until(lambda: worker._supervisor)._check())
+    return [int(answer(b"GET " + path, health).split()[1]) for path in (b"/healthz", b"/readyz")]
+
+
+@pytest.mark.parametrize("noticed_by", ["a second connection", "call_timeout"])
+def test_a_black_hole_is_left(client, proxy, monkeypatch, caplog, noticed_by):
+    options = {"call_timeout": 2 * SECOND} if noticed_by == "call_timeout" else {}
+    monkeypatch.setattr("pgbaton._runtime.database.SLOW_CALL", 600 if options else 0.5)
+    worker = Worker(proxy.dsn, **options)
+    worker.handler("mail")(lambda job: proxy.swallow())
+    job_id = client.enqueue_job("mail")
+    with running(worker):
+        wait_for_state(client, job_id, "completed")
+    assert client.get_job(job_id).attempt == 1
+    assert "a call got no answer" in caplog.text
+
+
+def test_a_waiting_call_is_left_alone_but_shows_in_readiness(
+    dsn, client, conn, monkeypatch, caplog
+):
+    monkeypatch.setattr("pgbaton._runtime.database.SLOW_CALL", 1)
+    worker = Worker(dsn, poll_every=SECOND / 10)
+    worker.handler("mail")(lambda job: None)
+    with running(worker):
+        wait_until(lambda: probes(worker) == [200, 200])
+        with conn.transaction():
+            conn.execute("lock table pgbaton.sleeper")
+            wait_until(lambda: probes(worker) == [200, 503])
+        wait_until(lambda: probes(worker) == [200, 200])
+    assert "no answer" not in caplog.text
+
+
+@pytest.mark.slow
+def test_an_attempt_ends_with_its_lease_without_the_database(client, proxy):
+    worker, interrupted = Worker(proxy.dsn, lease=2 * SECOND), threading.Event()
+
+    @worker.handler("mail")
+    async def handle(job):
+        proxy.swallow(new_too=True)
+        try:
+            await asyncio.Event().wait()
+        finally:
+            interrupted.set()
+
+    client.enqueue_job("mail", max_attempts=1)
+    with running(worker):
+        assert interrupted.wait(PATIENCE)
+        proxy.swallow()
+
+
+@pytest.mark.parametrize(
+    "trouble", ["blocked loop", pytest.param("silent connection", marks=pytest.mark.slow)]
+)
+def test_leases_are_renewed_in_spite_of(client, proxy, trouble):
+    worker = Worker(proxy.dsn, lease=(2 if trouble == "blocked loop" else 6) * SECOND)
+
+    @worker.handler("mail")
+    async def handle(job):
+        first = client.get_job(job.id).lease_until
+        if trouble == "silent connection":
+            proxy.swallow()
+        wait_until(lambda: client.get_job(job.id).lease_until > first)
+        job.raise_if_cancelled()
+
+    client.enqueue_job("mail", max_attempts=1)
+    assert worker.run(burst=True).completed == 1
+
+
+def test_hung_threads_are_replaced_up_to_a_bound(dsn, client, monkeypatch):
+    monkeypatch.setattr("pgbaton._runtime.executor.HUNG_AFTER", 0.05)
+    worker, release = Worker(dsn, capacity=1), threading.Event()
+    worker.handler("mail", "hang", timeout=SECOND / 2)(lambda job: release.wait(PATIENCE))
+    worker.handler("mail")(lambda job: None)
+    with running(worker):
+        wait_for_state(client, client.enqueue_job("mail", job_type="hang"), "active")
+        wait_for_state(client, client.enqueue_job("mail"), "completed")
+        assert probes(worker) == [200, 200]
+        client.enqueue_job("mail", job_type="hang")
+        wait_until(lambda: probes(worker) == [503, 503])
+        release.set()
+        wait_until(lambda: probes(worker) == [200, 200])
+
+
+def test_a_key_that_a_hung_thread_blocks_fails_liveness(dsn, client, monkeypatch):
+    monkeypatch.setattr("pgbaton._runtime.slots.BLOCKED_KEY_LIMIT", 0)
+    worker, release = Worker(dsn, lease=SECOND), threading.Event()
+    worker.handler("orders", timeout=SECOND / 2)(lambda job: release.wait(PATIENCE))
+    client.enqueue_job("orders", singleton_key="a")
+    with running(worker):
+        wait_until(lambda: probes(worker)[0] == 503)
+        release.set()
+
+
+@pytest.mark.parametrize("own", [None, {"bad": 1}])
+def test_an_error_of_one_queue_spares_the_others(own_dsn, monkeypatch, caplog, own):
+    monkeypatch.setattr("pgbaton._runtime.queues.LOOK_AGAIN", 0.2)
+    worker = Worker(own_dsn, queue_capacity=own)
+    with psycopg.connect(own_dsn, autocommit=True) as conn:
+        client = Client(connection=conn)
+        for queue in ("bad", "good"):
+            client.create_queue(queue)
+            worker.handler(queue)(lambda job: None)
+        bad = client.enqueue_job("bad")
+        conn.execute(
+            f"alter table pgbaton.span add constraint bad check (lo <> {bad} or state <> 'active')"
+        )
+        with running(worker):
+            wait_until(lambda: "skips the queue bad" in caplog.text)
+            wait_for_state(client, client.enqueue_job("good"), "completed")
+            with outage(own_dsn):  # no claim may deadlock with the statement
+                conn.execute("alter table pgbaton.span drop constraint bad")
+            wait_for_state(client, bad, "completed")
+    assert caplog.text.count("skips the queue") == 1
+
+
+def test_a_burst_does_the_other_queues_before_it_raises(dsn, client):
+    worker = Worker(dsn, capacity=1)
+    for queue in ("missing", "mail"):
+        worker.handler(queue)(lambda job: None)
+    ids = client.enqueue_batch("mail", range(3))
+    with pytest.raises(UnknownQueue):
+        worker.run(burst=True)
+    assert client.get_job(ids[-1]).state == "completed"
+
+
+def test_a_wrong_option_ends_the_worker(dsn, client):
+    worker = Worker(dsn, lease="a while", queue_capacity={"mail": 1})
+    for queue in ("mail", "orders"):
+        worker.handler(queue)(lambda job: None)
+    with pytest.raises(psycopg.DataError):
+        worker.run()
+
+
+def test_a_worker_outlives_a_failing_dsn_function(dsn, client, caplog):
+    secrets = [dsn]
+    worker = Worker(lambda: secrets[0])
+    worker.handler("mail")(lambda job: None)
+    with running(worker):
+        wait_for_state(client, client.enqueue_job("mail"), "completed")
+        secrets.clear()
+        terminate_all(dsn)
+        wait_until(lambda: "the dsn function failed" in caplog.text)
+        secrets.append(dsn)
+        wait_for_state(client, client.enqueue_job("mail"), "completed")
