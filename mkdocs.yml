@@ -64,6 +64,7 @@ nav:
       - Workers: worker.md
       - Workflows: workflows.md
       - Limits: limits.md
+      - Key batches: key-batches.md
       - Hooks: hooks.md
       - Django: django.md
       - FastAPI: fastapi.md

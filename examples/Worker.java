@@ -11,7 +11,6 @@ import java.sql.DriverManager;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.util.Set;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -20,11 +19,8 @@ import org.postgresql.PGConnection;
 
 public class Worker {
     static final int LEASE = 30;  // seconds for which a job is held, if nobody extends that
-    static final Set<String> LOST = Set.of("PB002", "PB003", "PB004");  // the job is not ours any more
 
     record Job(long id, long leaseToken, int attempt, String to, double sleep, AtomicBoolean mustStop) {}
-
-    static class Stopped extends Exception {}
 
     final Connection connection;
     final String queue;
@@ -42,7 +38,7 @@ public class Worker {
     String handle(Job job) throws Exception {
         long end = System.nanoTime() + (long) (job.sleep() * 1e9);
         while (System.nanoTime() < end) {
-            if (job.mustStop().get()) throw new Stopped();
+            if (job.mustStop().get()) throw new InterruptedException("asked to stop");
             Thread.sleep(20);
         }
         if (job.to() == null) throw new IllegalArgumentException("nobody to send it to");
@@ -54,30 +50,21 @@ public class Worker {
     void run(Job job) throws SQLException {
         running = job;
         try {
-            finish(job);
-        } catch (SQLException error) {
-            if (!isLoss(error)) throw error;
-            System.err.printf("the outcome of job %d is dropped: %s%n", job.id(), error.getMessage());
-        } finally {
-            running = null;
-        }
-    }
-
-    void finish(Job job) throws SQLException {
-        try {
-            String result = handle(job);
-            call("select pgbaton.complete_job(?, to_jsonb(?::text), ?)", job.id(), result, job.leaseToken());
-        } catch (Stopped error) {
-            call("select pgbaton.acknowledge_cancellation(?, true, ?)", job.id(), job.leaseToken());
+            report(job, "completed", handle(job), null);
         } catch (Exception error) {
-            if (isLoss(error)) throw (SQLException) error;
-            String said = error.toString().replace("\0", "");  // which no text of PostgreSQL may hold
-            call("select pgbaton.fail_job(?, ?, ?)", job.id(), said, job.leaseToken());
+            report(job, "failed", null, error.toString().replace("\0", ""));  // PostgreSQL stores no NUL
         }
+        running = null;
     }
 
-    static boolean isLoss(Exception error) {
-        return error instanceof SQLException refusal && LOST.contains(refusal.getSQLState());
+    void report(Job job, String outcome, String result, String error) throws SQLException {
+        try (PreparedStatement statement = prepare(
+                "select verdict from pgbaton.report_and_claim(jsonb_build_array(jsonb_build_object('job_id', ?,"
+                + " 'lease_token', ?, 'outcome', ?, 'result', ?::text, 'error_message', ?::text))) where verdict <> 'ok'",
+                job.id(), job.leaseToken(), outcome, result, error);
+                ResultSet rows = statement.executeQuery()) {
+            if (rows.next()) System.err.printf("the outcome of job %d is dropped: %s%n", job.id(), rows.getString(1));
+        }
     }
 
     void extendLease() {
@@ -119,8 +106,9 @@ public class Worker {
                 "select id, lease_token, attempt, payload ->> 'to',"
                 // An error here would end the worker, again and again.
                 + " case jsonb_typeof(payload -> 'sleep') when 'number' then (payload -> 'sleep')::float8 else 0 end"
-                + " from pgbaton.claim_job_batch(?, ?, batch_size => 1, lease => make_interval(secs => ?))",
-                workerId, texts(queue), LEASE);
+                + " from pgbaton.report_and_claim('[]', ?, jsonb_build_array(jsonb_build_object('queue', ?)),"
+                + " batch_size => 1, lease => make_interval(secs => ?)) where kind = 'claimed'",
+                workerId, queue, LEASE);
                 ResultSet rows = statement.executeQuery()) {
             if (!rows.next()) return null;
             return new Job(rows.getLong(1), rows.getLong(2), rows.getInt(3), rows.getString(4),
@@ -131,8 +119,8 @@ public class Worker {
     /** Says that it goes to sleep, and returns for how many seconds; the first time it learns where it is woken. */
     double lieDown(boolean isFirst) throws SQLException {
         try (PreparedStatement statement = prepare(
-                "select quote_ident(channel), extract(epoch from wait) from pgbaton.wait_for_jobs(?, ?)",
-                workerId, texts(queue));
+                "select quote_ident(channel), extract(epoch from wait) from pgbaton.wait_for_jobs(?, array[?::text])",
+                workerId, queue);
                 ResultSet rows = statement.executeQuery()) {
             rows.next();
             double seconds = rows.getDouble(2);
@@ -152,10 +140,6 @@ public class Worker {
     }
 
     // 4. Calls -----------------------------------------------------------------------------------
-    java.sql.Array texts(String... values) throws SQLException {
-        return connection.createArrayOf("text", values);
-    }
-
     PreparedStatement prepare(String sql, Object... values) throws SQLException {
         PreparedStatement statement = connection.prepareStatement(sql);
         for (int i = 0; i < values.length; i++) statement.setObject(i + 1, values[i]);

@@ -12,7 +12,6 @@ import pg from 'pg'
 
 const CAPACITY = 10
 const LEASE = 30 // seconds for which a job is held, if nobody extends that
-const LOST = ['PB002', 'PB003', 'PB004'] // the job is not this worker's any more
 
 const [dsn, queue] = process.argv.slice(2)
 const workerId = `${hostname()}/${process.pid}`
@@ -37,33 +36,23 @@ async function call(statement, ...values) {
   return rows
 }
 
+async function report(job, fields) {
+  const outcomes = JSON.stringify([{ job_id: job.id, lease_token: job.lease_token, ...fields }])
+  const [{ verdict }] = await call('select verdict from pgbaton.report_and_claim($1)', outcomes)
+  if (verdict !== 'ok') console.error(`the outcome of job ${job.id} is dropped: ${verdict}`)
+}
+
 async function run(job) {
   const stop = new AbortController()
   running.set(job, stop)
   try {
-    await finish(job, stop.signal)
+    await report(job, { result: await handle(job, stop.signal) })
   } catch (error) {
-    if (!LOST.includes(error.code)) throw error // the program ends
-    console.error(`the outcome of job ${job.id} is dropped: ${error.message}`)
-  } finally {
-    running.delete(job)
-    wake()
+    const text = Buffer.from(String(error)).toString().replaceAll('\0', '') // valid in PostgreSQL
+    await report(job, { outcome: 'failed', error_message: text || 'no message' })
   }
-}
-
-async function finish(job, signal) {
-  try {
-    const result = JSON.stringify(await handle(job, signal))
-    await call('select pgbaton.complete_job($1, $2, $3)', job.id, result, job.lease_token)
-  } catch (error) {
-    if (LOST.includes(error.code)) throw error
-    if (signal.aborted) {
-      await call('select pgbaton.acknowledge_cancellation($1, true, $2)', job.id, job.lease_token)
-    } else {
-      const said = String(error).replaceAll('\0', '') // which no text of PostgreSQL may hold
-      await call('select pgbaton.fail_job($1, $2, $3)', job.id, said, job.lease_token)
-    }
-  }
+  running.delete(job)
+  wake()
 }
 
 async function extendLeases() {
@@ -93,12 +82,15 @@ async function lieDown() {
   return found
 }
 
+// Starts up to that many jobs, and returns whether more may be claimable now.
 async function claim(free) {
-  return await call(
-    `select id, lease_token, attempt, payload from pgbaton.claim_job_batch(
-      $1, $2, batch_size => $3, lease => make_interval(secs => $4))`,
-    workerId, [queue], free, LEASE,
+  const rows = await call(
+    `select kind, id, lease_token, attempt, payload, wait = '0' as more
+    from pgbaton.report_and_claim('[]', $1, $2, batch_size => $3, lease => $4)`,
+    workerId, JSON.stringify([{ queue }]), free, `${LEASE} seconds`,
   )
+  rows.filter((row) => row.kind === 'claimed').forEach(run)
+  return rows.some((row) => row.more)
 }
 
 async function work() {
@@ -106,17 +98,11 @@ async function work() {
   await listener.connect()
   listener.on('notification', wake)
   await listener.query(`listen ${pg.escapeIdentifier(channel)}`)
-  while (!isStopping) {
+  while (!isStopping || running.size > 0) {
     alarm = new AbortController()
-    const free = CAPACITY - running.size
-    const jobs = free > 0 ? await claim(free) : []
-    for (const job of jobs) run(job)
-    const isFull = jobs.length === free
-    await nap(isFull ? LEASE : (await lieDown()).seconds)
-  }
-  while (running.size > 0) {
-    alarm = new AbortController()
-    await nap(LEASE)
+    const free = isStopping ? 0 : CAPACITY - running.size
+    if (free === 0) await nap(LEASE)
+    else if (!(await claim(free))) await nap((await lieDown()).seconds)
   }
 }
 

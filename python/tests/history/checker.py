@@ -72,6 +72,7 @@ class Claim:
     attempt: int
     token: int
     lease_until: float
+    behind: tuple[int, ...] = ()  # the earlier jobs of its key batch
 
     @property
     def begin(self) -> float:
@@ -205,13 +206,28 @@ class History:
         ]
 
     @cached_property
+    def reserved(self) -> list[Claim]:
+        """The later jobs of key batches, whose ids follow the columns of the first."""
+        return [
+            Claim(call, job, *row[1:6], behind=(row[0], *row[6 : 6 + n]))
+            for call in self.named("claim_job_batch")
+            if self.is_certain(call)
+            for row in call.result
+            for n, job in enumerate(row[6:])
+        ]
+
+    @cached_property
+    def reservations_of_job(self) -> dict[int, list[Claim]]:
+        return grouped(self.reserved, lambda c: c.job)
+
+    @cached_property
     def claims_of_job(self) -> dict[int, list[Claim]]:
         return grouped(self.claims, lambda c: c.job)
 
     @cached_property
     def jobs_of_token(self) -> dict[int, list[int]]:
         found: dict[int, list[int]] = defaultdict(list)
-        for claim in self.claims:
+        for claim in (*self.claims, *self.reserved):
             found[claim.token].append(claim.job)
         return found
 
@@ -295,6 +311,9 @@ def hold_of(history: History, claim: Claim) -> tuple[float, float]:
     for call in history.calls_of_job.get(claim.job, []):
         if call.name in LETS_GO and call.args.get("token") in (claim.token, None):
             until = min(until, let_go_at(call, claim))
+    for call in (c for job in claim.behind for c in history.calls_of_job.get(job, [])):
+        if call.name in LETS_GO and call.name not in COMPLETES:
+            until = min(until, let_go_at(call, claim))
     start = bisect_left(history.takings, claim.begin - LONGEST_CALL, key=lambda c: c.begin)
     for call in history.takings[start:]:
         if call.begin >= until:
@@ -321,7 +340,8 @@ def may_take(call: Call, claim: Claim) -> bool:
 def one_holder(history: History) -> list[str]:
     """At no instant two claims hold the same job, or the same key."""
     keyed = [c for c in history.claims if c.queue in history.policies.one_at_a_time]
-    holds = {c: hold_of(history, c) for c in history.claims}
+    keyed += history.reserved
+    holds = {c: hold_of(history, c) for c in (*history.claims, *history.reserved)}
     broken = []
     for of_one in (
         *grouped(history.claims, lambda c: c.job).values(),
@@ -429,6 +449,27 @@ def order_per_key(history: History) -> list[str]:
     return broken
 
 
+def no_gap_in_a_key_batch(history: History) -> list[str]:
+    """Every open job that was committed before a reserved one is ahead of it in its batch."""
+    ids = {j.uid: j.id for j in history.jobs}
+    committed = {
+        ids[e.uid]: e
+        for e in history.enqueued
+        if e.certain and e.uid in ids and e.queue in history.policies.block
+    }
+    lines = grouped(committed.items(), lambda item: (item[1].queue, item[1].key))
+    open_until = {job: may_end_at(history, job) for job in committed}
+    return [
+        f"job {claim.job} was reserved behind {claim.behind}, without job {job}"
+        for claim in history.reserved
+        if (later := committed.get(claim.job))
+        for job, e in lines[claim.queue, claim.key]
+        if job not in claim.behind
+        and open_until[job] > claim.end
+        and (e.commit_end < later.commit_begin or (e.tx == later.tx and e.order < later.order))
+    ]
+
+
 def latest_before(
     line: list[Enqueued], open_until: dict[Enqueued, float]
 ) -> Iterator[tuple[Enqueued, Enqueued]]:
@@ -450,7 +491,7 @@ def may_end_at(history: History, job: int) -> float:
     ends = [
         c.begin for c in history.calls_of_job.get(job, []) if c.name in (*ENDS, "complete_claim")
     ]
-    claims = history.claims_of_job.get(job, [])
+    claims = history.claims_of_job.get(job, []) + history.reservations_of_job.get(job, [])
     resets = [
         c.begin
         for c in history.takings
@@ -675,6 +716,7 @@ RULES: dict[str, Callable[[History], list[str]]] = {
         one_of_a_key_in_a_claim,
         within_limits,
         order_per_key,
+        no_gap_in_a_key_batch,
         parents_first,
         no_job_lost,
         counts_balance,

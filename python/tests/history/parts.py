@@ -182,6 +182,8 @@ class Worker:
 
     def turn(self) -> bool:
         self.finish_late()
+        if self.dice.random() < 0.2 and self.work_key_batches():
+            return True
         rows = self.claim([], None)
         if not rows:
             return False
@@ -215,6 +217,25 @@ class Worker:
             [self.name, queues, size, lease],
             args,
         )
+
+    def work_key_batches(self):
+        """Reports each batch in parts, and ends some early. False if it got none."""
+        queues = [queue for queue in self.queues if queue in ("block", "continue")]
+        args = {"queues": queues, "size": self.dice.choice([1, 5])}
+        rows = self.caller.claim_key_batches(self.name, 2.0, self.dice.choice([2, 5, 70]), args)
+        batches = [[row[0], *row[6:]] for row in rows]
+        while any(batches) and (self.dice.random() < 0.97 or self.caller.is_over()):
+            if self.dice.random() < 0.2:
+                self.extend([job for batch in batches for job in batch], rows[0][4])
+            outcomes = {}
+            for batch in filter(None, batches):
+                for _ in range(self.dice.randint(1, len(batch))):
+                    outcomes[batch.pop(0)] = "completed"
+                if batch and self.dice.random() < 0.3:
+                    outcomes[batch[0]] = self.dice.choice(["failed", "released"])
+                    batch.clear()
+            self.caller.report(outcomes, rows[0][4])
+        return bool(rows)
 
     def choose_queues(self) -> list[str]:
         if self.dice.random() < 0.1:  # a queue that may not be there, or not be ours

@@ -100,6 +100,45 @@ class Caller:
         self.recorder.answered(claims, claimed)
         return claimed
 
+    def claim_key_batches(self, worker, lease, per_key, args):
+        """Recorded as a claim whose rows end with the ids of the jobs reserved behind them."""
+        self._connected()
+        number = self.recorder.made("claim_job_batch", args, self.tx)
+        subscriptions = json.dumps([{"queue": queue} for queue in args["queues"]])
+        batches = []
+        for is_reserved, *row in self._made(
+            [number],
+            "select is_reserved, id, queue, singleton_key, attempt, lease_token,"
+            " extract(epoch from lease_until)::float8"
+            " from pgbaton.report_and_claim('[]', %s, %s, '{}', %s, make_interval(secs => %s), %s)"
+            " where kind = 'claimed'",
+            [worker, subscriptions, args["size"], lease, per_key],
+        ):
+            if is_reserved:
+                batches[-1].append(row[0])
+            else:
+                batches.append(row)
+        self.recorder.answered(number, batches)
+        return batches
+
+    def report(self, outcomes, token):
+        """One call with an outcome by job id, recorded as a call for each kind of outcome."""
+        self._connected()
+        names = {"completed": "complete_jobs", "failed": "fail_jobs", "released": "release_jobs"}
+        calls = {
+            self.recorder.made(name, {"jobs": jobs, "token": token}, self.tx): jobs
+            for kind, name in names.items()
+            if (jobs := [job for job in outcomes if outcomes[job] == kind])
+        }
+        sent = [
+            {"job_id": job, "lease_token": token, "outcome": kind, "error_message": "no"}
+            for job, kind in outcomes.items()
+        ]
+        query = "select id, verdict from pgbaton.report_and_claim(%s)"
+        rows = self._made(list(calls), query, [json.dumps(sent)])
+        for number, jobs in calls.items():
+            self.recorder.answered(number, [row for row in rows if row[0] in jobs])
+
     def _made(self, numbers: list[int], query: LiteralString, params: Any) -> list[list[Any]]:
         conn = self._connected()
         try:

@@ -515,3 +515,25 @@ def test_a_call_without_a_second_line_was_not_answered(tmp_path: Path) -> None:
     file.write_text("".join(json.dumps(line) + "\n" for line in lines))
     one, two = checker.read_calls([file])
     assert (one.end, one.result, two.end, two.tx) == (2.0, [[1]], None, "t")
+
+
+@pytest.mark.parametrize(
+    ("reserved", "broken"),
+    [([2, 3], set()), ([3], {"no_gap_in_a_key_batch"}), ([3, 2], {"no_gap_in_a_key_batch"})],
+)
+def test_a_key_batch_is_the_front_of_its_key(reserved, broken):
+    story = Story()
+    story.enqueue(1, 2, 3)
+    story.claim(1)
+    story.calls[-1].result[0] += reserved
+    assert story.broken() == broken
+
+
+def test_a_key_batch_holds_its_key_after_its_first_job():
+    story = Story()
+    story.enqueue(1, 2)
+    token = story.claim(1)
+    story.calls[-1].result[0] += [2]
+    story.complete(1, token)
+    story.claim(2, process="bob")
+    assert story.broken() == {"one_holder"}
