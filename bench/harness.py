@@ -643,9 +643,12 @@ def verify_order(queue: Queue, batches: list[Batch], key_of: Callable[[int], int
         for index in batch.indexes:
             by_key.setdefault(key_of(index), []).append((batch.claimed, batch.acking, index))
     for key, jobs in by_key.items():
-        jobs.sort()
-        for (_, acking, index), (claimed, _, following) in itertools.pairwise(jobs):
-            assert claimed >= acking, f"{queue.name}: {index} and {following} of {key} together"
+        jobs.sort(key=lambda job: job[:2])  # keeps the order within a claim
+        for (began, acking, index), (claimed, _, following) in itertools.pairwise(jobs):
+            is_one_batch = queue.has_key_batches and began == claimed
+            assert claimed >= acking or is_one_batch, (
+                f"{queue.name}: {index} and {following} of {key} together"
+            )
             assert queue.order != "strict" or following // grain >= index // grain, (
                 f"{queue.name}: {following} after {index} of key {key}"
             )

@@ -44,7 +44,7 @@ from peer_report import Results, markdown, ratios_of, write_docs
 from queues import QUEUES
 from queues.base import CHUNK, Connection, Queue
 from queues.node_peers import MODULES, NodeQueue
-from queues.own import Pgbaton, PgbatonInOneCall, PgbatonKeyLimit
+from queues.own import Pgbaton, PgbatonInOneCall, PgbatonKeyBatches, PgbatonKeyLimit
 
 from pgbaton import embedded
 
@@ -319,7 +319,11 @@ def keyed(session: Session) -> None:
     shapes = {
         "keyed_10k_x_10": (
             Fill(narrow * 10, narrow),
-            [*session.ordered(), *session.variant(PgbatonKeyLimit)],
+            [
+                *session.ordered(),
+                *session.variant(PgbatonKeyLimit),
+                *session.variant(PgbatonKeyBatches),
+            ],
         ),
         "keyed_many_x_1": (Fill(wide, wide), session.ordered()),
         "keyed_10k_x_many": (Fill(wide, max(1000, wide // 100)), session.ours),
@@ -534,7 +538,7 @@ def measured(options: argparse.Namespace, before: dict[str, Any]) -> dict[str, A
             lab.install(queue)
         variants: list[Queue] = []
         if any(isinstance(queue, Pgbaton) for queue in queues):
-            variants = [PgbatonInOneCall(), PgbatonKeyLimit()]
+            variants = [PgbatonInOneCall(), PgbatonKeyLimit(), PgbatonKeyBatches()]
         for queue in variants:
             lab.install(queue)
         session = Session(

@@ -25,6 +25,7 @@ import psycopg
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "python"))
 
 import http_streams
+import key_batches
 import key_loads
 import limit_loads
 import old_snapshot
@@ -636,6 +637,7 @@ WORKLOADS: dict[str, Callable[[Bench], bool]] = {
     "enqueue_single": enqueue_single,
     "enqueue_new_keys": enqueue_new_keys,
     "web_transactions": web_transactions,
+    "key_batches": key_batches.run,
     "drain_bulk": drain_bulk,
     "drain_single": drain_single,
     "drain_keyed": drain_keyed,

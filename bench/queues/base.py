@@ -59,6 +59,8 @@ class Queue(ABC):
     orders_within_call: ClassVar[bool] = True  # jobs of a key that one bulk enqueue brings
     fill_depends_on_batch: ClassVar[bool] = False
     largest_backlog: ClassVar[int] = 1_000_000
+    has_key_batches = False
+    """Whether one claim may return consecutive jobs of a key."""
     in_one_call: ClassVar[bool] = False  # a consumer acknowledges by ack_and_claim
     limits_running: ClassVar[bool] = False  # how many jobs of a queue may run at once
     version = "?"

@@ -106,3 +106,21 @@ class PgbatonKeyLimit(Pgbaton):
     def make_ordered(self, conn: Connection) -> None:
         conn.execute("select pgbaton.create_queue('ordered', 'singleton', lease => '1 hour')")
         conn.execute("select pgbaton.set_queue_limits('ordered', key_limit => 8)")
+
+
+class PgbatonKeyBatches(Pgbaton):
+    """The same, where each claimed job brings up to nine more of its key."""
+
+    name = "pgbaton, key batches"
+    settings = "report_and_claim with key_batch_size => 10, complete_jobs"
+    has_key_batches = True
+
+    def claim(self, conn: Connection, queue: QueueName, consumer: Consumer, batch: int) -> Claim:
+        rows = conn.execute(
+            "select id, payload, lease_token from pgbaton.report_and_claim("
+            "'[]', %s, %s, batch_size => %s, key_batch_size => 10) where kind = 'claimed'",
+            (consumer.name, f'[{{"queue": "{queue}"}}]', batch),
+        ).fetchall()
+        if not rows:
+            return NOTHING
+        return Claim([row[0] for row in rows], [row[1] for row in rows], rows[0][2])

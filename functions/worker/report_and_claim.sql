@@ -22,11 +22,15 @@ declare
     v_tags constant text[] := case when tags = '{}' then tags else pgbaton._normal_tags(tags) end;
     v_filter constant record := pgbaton._subscribe(subscriptions);
     v_limited_ids integer[];
+    v_report record;
     v_claim record;
     v_returned bigint;
 begin
     if v_claims then
-        perform pgbaton._check_claim(worker_id, null, batch_size, lease);
+        if (octet_length(worker_id) between 1 and 255 and batch_size between 1 and 100000 and lease is null) is not true
+        then
+            perform pgbaton._check_claim(worker_id, null, batch_size, lease);
+        end if;
         if (key_batch_size between 1 and 1000) is not true then
             raise exception using
                 errcode = 'invalid_parameter_value',
@@ -50,10 +54,9 @@ begin
                 where s.lease_token = any (array(select g.lease_token from pgbaton._outcome_groups(outcomes) as g))
             );
         end if;
+        v_report := pgbaton._report(outcomes, v_limited_ids is null);
         kind := 'reported';
-        for id, verdict, state in
-            select r.job_id, r.verdict, r.state from pgbaton._report(outcomes, v_limited_ids is null) as r
-            order by r.ordinal
+        for id, verdict, state in select unnest(v_report.job_ids), unnest(v_report.verdicts), unnest(v_report.states)
         loop
             return next;
         end loop;

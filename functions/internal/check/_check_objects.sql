@@ -3,24 +3,21 @@ returns void
 language plpgsql stable
 as $$
 declare
-    v_problem text := 'is not a JSON array';
+    v_bad jsonb := list;
 begin
     if jsonb_typeof(list) = 'array' then
-        select format('has %s at position %s', case
-            when jsonb_typeof(e.value) = 'object' then format(
-                'the unknown field "%s"', (select left(min(k), 100) from jsonb_object_keys(e.value - fields) as k)
-            )
-            else 'no object'
-        end, e.ordinal)
-        into v_problem
-        from jsonb_array_elements(list) with ordinality as e (value, ordinal)
-        where case when jsonb_typeof(e.value) = 'object' then e.value - fields <> '{}' else true end
-        limit 1;
+        select e.value into v_bad from jsonb_array_elements(list) as e (value)
+        where case when jsonb_typeof(e.value) = 'object' then e.value - fields <> '{}' else true end;
     end if;
-    if v_problem is not null then
+    if v_bad is not null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('%s %s', name, v_problem),
+            message = case
+                when v_bad = list or jsonb_typeof(v_bad) <> 'object' then format('%s is no array of objects', name)
+                else format('%s has the unknown field "%s"', name, (
+                    select left(min(k.key), 100) from jsonb_object_keys(v_bad - fields) as k (key)
+                ))
+            end,
             hint = format('Pass a JSON array of objects with the fields %s.', array_to_string(fields, ', '));
     end if;
 end;

@@ -6,7 +6,7 @@ begin
     if cardinality(spans) = 1 then
         return spans[1].hi - spans[1].lo + 1;
     end if;
-    return (select coalesce(sum(s.hi - s.lo + 1), 0) from unnest(spans) as s);
+    return (select coalesce(sum(((u.s).hi - (u.s).lo + 1)::integer), 0) from (select unnest(spans) as s) as u);
 end;
 $$;
 comment on function pgbaton._count_jobs(pgbaton.span[]) is

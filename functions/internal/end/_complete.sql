@@ -5,6 +5,7 @@ returns pgbaton.span[]
 language plpgsql volatile
 as $$
 declare
+    v_is_partial boolean;
     v_spans pgbaton.span[];
 begin
     if results is not null then
@@ -13,14 +14,15 @@ begin
     if lease_token >= pgbaton._key_batch_tokens() and pgbaton._has_key_batches(lease_token) then
         v_spans := pgbaton._advance_key_batches(job_ids, lease_token);
     end if;
-    if v_spans is null or pgbaton._count_jobs(v_spans) < cardinality(job_ids) then
+    v_is_partial := v_spans is null or pgbaton._count_jobs(v_spans) < cardinality(job_ids);
+    if v_is_partial then
         v_spans := v_spans || pgbaton._carve(
             job_ids, array['active', 'cancelling', 'unknown_retry']::pgbaton.job_state[], true, lease_token,
             is_one_by_one => cardinality(job_ids) = 1
         );
     end if;
     perform pgbaton._finish(v_spans, 'completed', wakes => wakes);
-    if pgbaton._count_jobs(v_spans) < cardinality(job_ids) then
+    if v_is_partial and pgbaton._count_jobs(v_spans) < cardinality(job_ids) then
         v_spans := v_spans || pgbaton._complete_late(job_ids, lease_token);
     end if;
     if results is not null then

@@ -9,12 +9,17 @@ declare
     v_is_fresh constant boolean := pgbaton._is_read_committed();
     v_token constant bigint := holders[1].lease_token;
     v_los bigint[];
-    v_his bigint[];
+    v_cut_los bigint[];
+    v_cut_his bigint[];
+    v_rest pgbaton.span;
     v_spans pgbaton.span[];
 begin
-    select array_agg(t.lo), array_agg(least(t.hi, t.lo + total - t.before - 1)) into v_los, v_his
+    select
+        array_agg(t.lo), array_agg(t.lo) filter (where c.hi < t.whole_hi),
+        array_agg(c.hi) filter (where c.hi < t.whole_hi)
+    into v_los, v_cut_los, v_cut_his
     from (
-        select b.lo, b.hi, (sum(b.hi - b.lo + 1) over (rows unbounded preceding) - (b.hi - b.lo + 1))::bigint as before
+        select b.*, sum((b.hi - b.lo + 1)::integer) over (rows unbounded preceding) - (b.hi - b.lo + 1) as before
         from (
             select u.singleton_key, u.key_position, least(per_key, case
                 when queue.is_limited then pgbaton._key_starts_left(queue.id, u.singleton_key, v_now)
@@ -25,7 +30,7 @@ begin
         cross join lateral (
             -- A span that somebody has locked or changed ends the batch too.
             select
-                w.lo, least(w.hi, w.lo + h.room - w.before - 1) as hi,
+                w.lo, least(w.hi, w.lo + h.room - w.before - 1) as hi, w.hi as whole_hi,
                 bool_and(coalesce(l.ctid = w.ctid, false)) over (rows unbounded preceding) as is_locked
             from (
                 select
@@ -46,36 +51,24 @@ begin
                 window line as (rows unbounded preceding)
             ) as w
             left join lateral (
-                select s.ctid from only pgbaton.span as s where s.lo = w.lo for update skip locked
+                select s.ctid from only pgbaton.span as s where s.ctid = w.ctid for update skip locked
             ) as l on true
             where w.fits and w.before < h.room
         ) as b
         where b.is_locked
     ) as t
+    cross join lateral (select least(t.hi, t.lo + total - t.before - 1) as hi) as c
     where t.before < total;
-    if v_los is null then
-        return null;
-    end if;
 
-    with chosen as materialized (
-        select c.hi as last_id, s.* from unnest(v_los, v_his) as c (lo, hi)
-        cross join lateral (select n.ctid as row_id, n.* from only pgbaton.span as n where n.lo = c.lo offset 0) as s
-    ), rest as (
-        insert into pgbaton.span (
-            lo, hi, position, key_position, run_at, day, queue_id, lane_id, state, ready, singleton_key
-        )
-        select
-            c.last_id + 1, c.hi, c.position, c.key_position + (c.last_id + 1 - c.lo), c.run_at, c.day, c.queue_id,
-            c.lane_id, 'waiting', false, c.singleton_key
-        from chosen as c
-        where c.last_id < c.hi
-    ), reserved as (
-        update only pgbaton.span as s
-        set lease_token = v_token, hi = c.last_id, position = s.position - (s.hi - c.last_id)
-        from chosen as c
-        where s.ctid = c.row_id
-        returning s.*
-    )
+    for i in 1 .. coalesce(cardinality(v_cut_los), 0) loop
+        select s.* into v_rest from only pgbaton.span as s where s.lo = v_cut_los[i];
+        update only pgbaton.span as s set hi = v_cut_his[i], position = s.position - (s.hi - v_cut_his[i])
+        where s.lo = v_rest.lo;
+        v_rest.key_position := v_rest.key_position + (v_cut_his[i] + 1 - v_rest.lo);
+        v_rest.lo := v_cut_his[i] + 1;
+        insert into pgbaton.span select (v_rest).*;
+    end loop;
+    with reserved as (update only pgbaton.span as s set lease_token = v_token where s.lo = any (v_los) returning s.*)
     select array_agg(r::pgbaton.span) into v_spans from reserved as r;
     return v_spans;
 end;

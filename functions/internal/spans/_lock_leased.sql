@@ -10,7 +10,7 @@ declare
 begin
     loop
         begin
-            select array_agg(l.span), bool_and((l.span).lo is not null) into v_spans, v_is_whole
+            select array_agg(l.span), count(l.span) = count(*) into v_spans, v_is_whole
             from (
                 select h.lo, h.hi, h.lease_token
                 from (
