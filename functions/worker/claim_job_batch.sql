@@ -16,6 +16,7 @@ set jit = off
 as $$
 declare
     v_tags constant text[] := case when tags = '{}' then tags else pgbaton._normal_tags(tags) end;
+    v_queues record;
     v_job pgbaton.claimed_job;
     v_spans pgbaton.span[];
     v_claim record;
@@ -29,16 +30,23 @@ begin
     end if;
     if not pgbaton._is_read_committed() then
         perform pgbaton._pass_on();
-    elsif batch_size = 1 and cardinality(queues) = 1 and pgbaton._is_tended(pgbaton._now())
-        and pgbaton._unsettled_from() is null
+    end if;
+    v_queues := pgbaton._queues_to_claim(queues);
+    if batch_size = 1 and cardinality(queues) = 1 and v_queues.plain_ids is not null and v_queues.limited_ids is null
+        and pgbaton._is_tended(pgbaton._now()) and pgbaton._unsettled_from() is null  -- implies READ COMMITTED
     then
-        v_job := pgbaton._claim_first(worker_id, queues[1], job_types, v_tags, lease);
+        v_job := pgbaton._claim_first(
+            worker_id, queues[1], v_queues.ids[1], v_queues.lease, v_queues.max_attempts, job_types, v_tags, lease
+        );
         if v_job.id is not null then
             return next v_job;
             return;
         end if;
     end if;
-    v_spans := pgbaton._claim_spans(worker_id, queues, job_types, null, v_tags, batch_size, lease, 0);
+    v_spans := pgbaton._claim_spans(
+        worker_id, v_queues.ids, v_queues.plain_ids, v_queues.limited_ids, v_queues.lease, job_types, null, v_tags,
+        batch_size, lease, 0
+    );
     if v_spans is null then
         return;
     end if;

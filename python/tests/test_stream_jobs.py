@@ -630,7 +630,7 @@ def test_a_claim_under_way_is_not_lost_when_the_stream_ends(
         with psycopg.connect(dsn) as locking:
             locking.execute("lock table pgbaton.lane in access exclusive mode")
             consumer = consume()
-            await until(lambda: call_waits(conn, "claim_job_batch"))
+            await until(lambda: call_waits(conn, "report_and_claim"))
             consumer.task.cancel()
             await until(lambda: all(s._has_ended for s in streaming._streams))
             locking.rollback()
@@ -650,7 +650,7 @@ def test_a_stream_that_is_cancelled_twice_is_not_kept(dsn: str, client: Client, 
         with psycopg.connect(dsn) as locking:
             locking.execute("lock table pgbaton.lane in access exclusive mode")
             consumer = consume()
-            await until(lambda: call_waits(conn, "claim_job_batch"))
+            await until(lambda: call_waits(conn, "report_and_claim"))
             consumer.task.cancel()
             await until(lambda: all(s._has_ended for s in streaming._streams))
             await consumer.cancel()
@@ -676,7 +676,7 @@ def test_a_stream_that_opens_while_the_client_closes_is_ended(
                 "lock table pgbaton.leased_span, pgbaton.sleeper in share row exclusive mode"
             )
             first = Consumer(streaming.stream_jobs("w"))
-            await until(lambda: call_waits(conn, "claim_job_batch"))
+            await until(lambda: call_waits(conn, "report_and_claim"))
             closing = asyncio.create_task(streaming.close())
             await until(lambda: all(s._has_ended for s in streaming._streams))
             second = Consumer(streaming.stream_jobs("w", queues=["other"], listen_dsn=dsn))

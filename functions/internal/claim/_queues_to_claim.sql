@@ -1,5 +1,6 @@
 create or replace function pgbaton._queues_to_claim(
-    queues text[], out ids integer[], out plain_ids integer[], out limited_ids integer[], out lease interval
+    queues text[], out ids integer[], out plain_ids integer[], out limited_ids integer[], out lease interval,
+    out max_attempts integer
 )
 language plpgsql volatile
 as $$
@@ -23,8 +24,10 @@ begin
         plain_ids := case when v_queue.policy = 'standard' then ids end;
         limited_ids := case when v_queue.is_limited then ids end;
         lease := v_queue.lease;
+        max_attempts := v_queue.max_attempts;
     end if;
 end;
 $$;
 comment on function pgbaton._queues_to_claim(text[]) is
-'_claimable_queues without those that a change of settings is draining. Reading a single queue costs half as much.';
+'_claimable_queues without those that a change of settings is draining. A single queue under READ COMMITTED costs half
+as much to read, and gives max_attempts too.';

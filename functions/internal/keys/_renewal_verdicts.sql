@@ -12,6 +12,10 @@ begin
         return query select * from pgbaton._verdicts(job_ids, spans, lease_token, 'cancel_requested');
         return;
     end if;
+    if not pgbaton._is_read_committed() then
+        perform pgbaton._require_pauses_seen(array_agg(s.queue_id), array_agg(s.singleton_key))
+        from unnest(locked) as s where s.state = 'waiting';
+    end if;
     select array_agg(g.id order by g.id), array_agg(h.verdict order by g.id) into v_ids, v_verdicts
     from (
         select s.lo, s.hi, case

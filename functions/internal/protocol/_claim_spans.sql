@@ -1,13 +1,13 @@
 create or replace function pgbaton._claim_spans(
-    worker_id text, queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
-    lease interval, token_base bigint
+    worker_id text, queue_ids integer[], plain_ids integer[], limited_ids integer[], queue_lease interval,
+    job_types text[], types_by_queue jsonb, tags text[], batch_size integer, lease interval, token_base bigint
 )
 returns pgbaton.span[]
 language plpgsql volatile
 as $$
 declare
-    v_queues record := pgbaton._queues_to_claim(queues);
     v_is_tending boolean := not pgbaton._is_tended(pgbaton._now());
+    v_is_retry boolean := false;
     v_picked record;
     v_keyed record;
     v_token bigint;
@@ -19,31 +19,31 @@ begin
     loop
         if v_is_tending then
             perform pgbaton._tend(pgbaton._now());
-        end if;
-        if pgbaton._unsettled_from() is not null then
+        elsif pgbaton._unsettled_from() is not null then
             perform pgbaton._pass_on();
         end if;
         v_picked := pgbaton._pick_jobs(
-            worker_id, v_queues.ids, v_queues.plain_ids, v_queues.limited_ids, job_types, types_by_queue, tags,
-            batch_size
+            worker_id, queue_ids, plain_ids, limited_ids, job_types, types_by_queue, tags, batch_size
         );
         if coalesce(v_picked.jobs, 0) = 0 then
-            exit when v_is_tending or v_picked.jobs is null;
-            v_is_tending := true;  -- a job may have become due
+            -- Try once more after the other kind of maintenance: a job may be due, or a key released.
+            exit when v_is_retry or v_picked.jobs is null or v_is_tending and pgbaton._unsettled_from() is null;
+            v_is_retry := true;
+            v_is_tending := not v_is_tending;
             continue;
         end if;
 
-        v_token := coalesce(v_token, token_base + pgbaton._begin_lease(worker_id, v_queues.ids, lease));
+        v_token := coalesce(v_token, token_base + pgbaton._begin_lease(worker_id, queue_ids, lease));
         v_at := pgbaton._now();  -- after the pick, hence after the previous job of each key finished
         v_new := pgbaton._lease(
-            v_picked.his, v_picked.lone_his, v_picked.cut, worker_id, v_token, v_at, coalesce(lease, v_queues.lease)
+            v_picked.his, v_picked.lone_his, v_picked.cut, worker_id, v_token, v_at, coalesce(lease, queue_lease)
         );
         if cardinality(v_picked.los) > 0 then
             if v_picked.has_twins then
                 perform pgbaton._set_aside(v_picked.los);
             end if;
             v_keyed := pgbaton._lease_keyed(
-                v_picked.los, v_queues.limited_ids, worker_id, v_token, v_at, coalesce(lease, v_queues.lease)
+                v_picked.los, limited_ids, worker_id, v_token, v_at, coalesce(lease, queue_lease)
             );
             v_new := v_new || v_keyed.spans;
             v_full_los := v_full_los || v_keyed.full_los;
@@ -57,19 +57,21 @@ begin
         -- Some keys were paused: take others instead.
         perform pgbaton._set_aside(v_picked.los);
         batch_size := batch_size - pgbaton._count_jobs(v_new);
-        if v_queues.limited_ids is not null then
-            v_queues.ids := pgbaton._still_open(v_queues.ids, v_queues.limited_ids, v_spans);
+        if limited_ids is not null then
+            queue_ids := pgbaton._still_open(queue_ids, limited_ids, v_spans);
         end if;
     end loop;
     if v_spans is not null and pg_sequence_last_value('pgbaton.edge_seq') is not null then  -- limits may exist
-        perform pgbaton._require_limits_seen(v_spans, v_queues.limited_ids);
+        perform pgbaton._require_limits_seen(v_spans, limited_ids);
     end if;
-    if v_spans is not null and v_queues.limited_ids is not null then
+    if v_spans is not null and limited_ids is not null then
         perform pgbaton._share_keys(v_spans, v_full_los);  -- last, so that a claim takes one job of a key
     end if;
     return v_spans;
 end;
 $$;
-comment on function pgbaton._claim_spans(text, text[], text[], jsonb, text[], integer, interval, bigint) is
-'Every claim: runs due maintenance, picks up to batch_size jobs and leases them. Returns their spans, or null.
-token_base is 0 or _key_batch_tokens().';
+comment on function pgbaton._claim_spans(
+    text, integer[], integer[], integer[], interval, text[], jsonb, text[], integer, interval, bigint
+) is
+'Runs due maintenance, picks up to batch_size jobs and leases them. Returns their spans, or null. token_base is 0 or
+_key_batch_tokens(). The queues are from _queues_to_claim.';
