@@ -113,6 +113,10 @@ class Controller:
         self.start("operator", "operator")
         self.start("keeper", "keeper")
         self.start("probe", "probe")
+        # On a busy machine the imports alone can outlast a short run.
+        while not all((self.folder / f"{name}.jsonl").exists() for name in self.processes):
+            self.check_alive()
+            time.sleep(0.05)
 
     def check_alive(self) -> None:
         for name, process in self.processes.items():
