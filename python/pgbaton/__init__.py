@@ -60,6 +60,7 @@ from pgbaton.models import (
     Verdict,
     WorkerInfo,
 )
+from pgbaton.schedules import Schedule, scheduled_at
 from pgbaton.tasks import BadArguments, Codec, JobOptions, Task, task
 from pgbaton.worker import (
     Cancelled,
@@ -140,6 +141,7 @@ __all__ = [
     "Retry",
     "RunExists",
     "RunningJob",
+    "Schedule",
     "ScheduleInfo",
     "Sleep",
     "Snooze",
@@ -153,5 +155,6 @@ __all__ = [
     "Worker",
     "WorkerInfo",
     "current_job",
+    "scheduled_at",
     "task",
 ]

@@ -33,6 +33,7 @@ from pgbaton._round_trip import HEADER, Metadata, loaded, metadata_of, stored
 from pgbaton._runtime.hooks import is_asynchronous, unbound
 from pgbaton._runtime.outcomes import Rules, check_rules
 from pgbaton.models import ClaimedJob
+from pgbaton.schedules import Schedule, Schedules, schedules_of
 
 __all__ = ["BadArguments", "Codec", "JobOptions", "Task", "task"]
 
@@ -73,6 +74,7 @@ class Task(Generic[P, R]):
         memory_limit: int | None,
         rules: Rules | None,
         task_dedup_id: Callable[..., Any] | None = None,
+        schedules: tuple[Schedule, ...] = (),
     ) -> None:
         if isinstance(function, Task):
             raise TypeError(f"{function!r} is a task already: for another queue, call it from one")
@@ -86,6 +88,7 @@ class Task(Generic[P, R]):
         self.timeout = timeout
         self.memory_limit = memory_limit
         self.rules = rules
+        self.schedules = schedules
         self._codec = codec
         self._signature = signature_of(function)
         for parameter in self._signature.parameters.values():
@@ -296,6 +299,7 @@ def task(
     *,
     key: Callable[..., str | int | UUID | None] | None = None,
     task_dedup_id: Callable[..., str | int | UUID | None] | None = None,
+    schedule: Schedules = None,
     aliases: Iterable[str] = (),
     rules: Rules | None = None,
     process: bool = False,
@@ -317,6 +321,8 @@ def task(
             example `lambda order_id: f"order {order_id}"`; default none.
         task_dedup_id (Callable): makes a dedup id in the same way. Unlike `dedup_id`, which all
             tasks of a queue share, it is scoped to this task. Default none.
+        schedule (str | timedelta | Schedule | list[Schedule]): when workers that have the task
+            enqueue it; default never.
         aliases (Iterable[str]): earlier names; a worker takes their jobs too. Default none.
         rules (Mapping): what exceptions of the function mean, by type; as for Worker.handler.
         process (bool): run it in another process; as for Worker.handler. Default false.
@@ -339,6 +345,7 @@ def task(
     check_duration(timeout)
     check_options(options)
     check_rules(rules)
+    schedules = schedules_of(schedule)
     with argument("process"):
         check_boolean(process)
     with argument("codec"):
@@ -366,6 +373,7 @@ def task(
             memory_limit,
             rules,
             task_dedup_id,
+            schedules,
         )
 
     return declare

@@ -48,6 +48,7 @@ from pgbaton._runtime.outcomes import Cancelled, Fail, Retry, Rules, Snooze, che
 from pgbaton._runtime.running import Handler, RunningJob, current_job
 from pgbaton._runtime.settings import Counts, Settings
 from pgbaton._runtime.supervisor import Supervisor
+from pgbaton.schedules import add_timer
 from pgbaton.tasks import Task, can_be_found
 
 __all__ = [
@@ -340,6 +341,8 @@ class Worker:
         handler = Handler(run, kind, task.timeout, task.memory_limit, task.rules)
         for job_type in (task.name, *task.aliases):
             self._handlers.add(task.queue, job_type, self._coding.around(handler))
+        for schedule in task.schedules:
+            add_timer(self._hooks.timers, task.queue, schedule, task.job(**schedule.arguments))
         self._added.append(task.function)
 
     def around(self, hook: Function) -> Function:

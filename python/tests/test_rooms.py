@@ -32,7 +32,7 @@ FLOORS = [
     ["_foreign", "_round_trip"],
     ["_async", "_sync"],
     ["_runtime", "client"],
-    ["_producers", "metrics", "spark"],
+    ["_producers", "metrics", "schedules", "spark"],
     ["demo", "http", "tasks"],
     ["worker"],
     ["__init__", "cli", "testing"],

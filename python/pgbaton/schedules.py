@@ -1,0 +1,134 @@
+"""Periodic tasks: schedules that are declared in code and run by workers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass, field
+from datetime import datetime, timedelta
+from typing import Any, TypeAlias
+
+import psycopg
+
+from pgbaton._arguments import argument, check_duration, interval, not_what_is_wanted, text, word
+from pgbaton._runtime.running import current_job
+from pgbaton.client import AsyncClient
+from pgbaton.errors import UnknownQueue
+from pgbaton.models import ClaimedJob, JobInfo
+
+__all__ = ["Schedule", "scheduled_at"]
+
+_HEADER = "pgbaton-scheduled-at"
+_JOB_FIELDS = frozenset({
+    "payload", "priority", "singleton_key", "job_type", "tags", "max_attempts", "retry_delay",
+    "retry_backoff", "backoff_schedule", "keys_if_undelivered", "headers",
+})  # fmt: skip
+_QUEUE_POLL = 5.0
+
+
+@dataclass(frozen=True)
+class Schedule:
+    """When a periodic task runs, and with which arguments.
+
+    Args:
+        when (str | timedelta): a cron expression, `@daily` or one of its relatives, or an
+            interval of at least a second.
+        time_zone (str): of the cron expression; default UTC.
+        arguments (Mapping[str, Any]): of the task, by name; default none.
+        missed_runs (str): for times at which no worker ran: coalesce (one job), skip (none) or
+            all (one each); default coalesce.
+        name (str): unique in the database; default `QUEUE/TASK`.
+    """
+
+    when: str | timedelta
+    _: KW_ONLY
+    time_zone: str = "UTC"
+    arguments: Mapping[str, Any] = field(default_factory=dict)
+    missed_runs: str = "coalesce"
+    name: str | None = None
+
+    def __post_init__(self) -> None:
+        if self.when is None or isinstance(self.when, str):
+            word(self.when)
+        else:
+            check_duration(self.when, "a cron expression")
+        word(self.time_zone)
+        word(self.missed_runs)
+        text(self.name)
+        if not isinstance(self.arguments, Mapping):
+            raise not_what_is_wanted(self.arguments, "an object", "a dict of arguments")
+
+
+Schedules: TypeAlias = str | timedelta | Schedule | Sequence[Schedule] | None
+
+
+def scheduled_at(job: ClaimedJob | JobInfo | None = None) -> datetime | None:
+    """The time of its schedule that a job stands for, however late or often it runs.
+
+    Args:
+        job (ClaimedJob | JobInfo): default the job that is running.
+
+    Returns:
+        datetime: in UTC; None if no schedule enqueued the job.
+
+    Raises:
+        LookupError: no job is given, and none is running.
+    """
+    instant = ((job or current_job()).headers or {}).get(_HEADER)
+    return None if instant is None else datetime.fromisoformat(instant)
+
+
+def schedules_of(given: Schedules) -> tuple[Schedule, ...]:
+    """The option `schedule` of a task in one form."""
+    if given is None:
+        return ()
+    with argument("schedule"):
+        parts: Sequence[Any] = given if isinstance(given, list | tuple) else [given]
+        return tuple(part if isinstance(part, Schedule) else Schedule(part) for part in parts)
+
+
+@dataclass(frozen=True)
+class Declaration:
+    """A worker's timer for one schedule. The server decides what is due and when to ask again."""
+
+    name: str
+    queue: str
+    schedule: Schedule
+    job: Mapping[str, Any]
+
+    async def __call__(self, client: AsyncClient) -> float:
+        when = self.schedule.when
+        try:
+            wait = await client.declare_schedule(
+                self.name,
+                self.queue,
+                when
+                if isinstance(when, str)
+                else f"@every {interval(when)}".replace(".000000", ""),
+                self.schedule.time_zone,
+                missed_runs=self.schedule.missed_runs,
+                **self.job,
+            )
+        except UnknownQueue:  # the worker reports it, and waits for the queue
+            return _QUEUE_POLL
+        except psycopg.Error as error:
+            error.add_note(f"while declaring the schedule {self.name!r}")
+            raise
+        return wait.total_seconds()
+
+
+def add_timer(
+    timers: list[Callable[..., Any]], queue: str, schedule: Schedule, job: Mapping[str, Any]
+) -> None:
+    """Makes a worker declare the schedule, for jobs like `job`."""
+    name = schedule.name or f"{queue}/{job['job_type']}"
+    job = {option: value for option, value in job.items() if value is not None}
+    if job.get("on_duplicate") == "skip":  # what a schedule does when a queue's policy refuses
+        del job["on_duplicate"]
+    if unsupported := sorted(job.keys() - _JOB_FIELDS):
+        raise TypeError(
+            f"the schedule {name!r} cannot use {', '.join(unsupported)}:"
+            " pass that to using() where you enqueue the task"
+        )
+    if any(isinstance(timer, Declaration) and timer.name == name for timer in timers):
+        raise ValueError(f"two schedules are named {name!r}: pass Schedule(..., name=...)")
+    timers.append(Declaration(name, queue, schedule, job))
