@@ -12,6 +12,7 @@ from psycopg import sql
 from psycopg_pool import AsyncConnectionPool
 
 from pgbaton._async.client import AsyncClient
+from pgbaton._async.connections import was_dropped
 from pgbaton._calls import JsonTextLoader
 from pgbaton._listening.listener import watchful
 from pgbaton.http._settings import Caller, Settings
@@ -27,13 +28,17 @@ class Pool(AsyncConnectionPool[psycopg.AsyncConnection[Any]]):
     async def connection(
         self, timeout: float | None = None
     ) -> AsyncIterator[psycopg.AsyncConnection[Any]]:
-        async with super().connection(timeout) as connection:
-            try:
-                yield connection
-            except psycopg.OperationalError:
-                if connection.closed:
-                    await self.check()
-                raise
+        while True:
+            async with super().connection(timeout) as connection:
+                if await was_dropped(connection):
+                    continue
+                try:
+                    yield connection
+                except psycopg.OperationalError:
+                    if connection.closed:
+                        await self.check()
+                    raise
+                return
 
 
 def pool_of(settings: Settings) -> Pool:
