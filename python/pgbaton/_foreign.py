@@ -295,7 +295,35 @@ def duration(text: str) -> timedelta:
     return timedelta(days=years * 365 + months * 30 + days) + (-time if sign == "-" else time)
 
 
+def combined(ours: psycopg.Error, theirs: BaseException) -> psycopg.Error:
+    """One error that can be caught as either class, with the attributes of both."""
+    kind = _combined_class(type(ours), type(theirs))
+    error = kind.__new__(kind)
+    error.args = ours.args
+    vars(error).update({**vars(theirs), **vars(ours), "_plain": ours})
+    return error
+
+
+@lru_cache
+def _combined_class(ours: Any, theirs: Any) -> type[psycopg.Error]:
+    """It prints and pickles as our class does."""
+    members = {
+        "__module__": ours.__module__,
+        "__str__": lambda self: str(self._plain),
+        "__reduce__": lambda self: self._plain.__reduce__(),
+    }
+    return type(ours.__name__, (ours, theirs), members)
+
+
 def translated(error: BaseException) -> psycopg.Error | None:
+    """As `_as_psycopg`; an error of SQLAlchemy keeps that class, too."""
+    ours = _as_psycopg(error)
+    if ours is not None and is_one_of(error, "sqlalchemy", ("DBAPIError",)):
+        return combined(ours, error)
+    return ours
+
+
+def _as_psycopg(error: BaseException) -> psycopg.Error | None:
     """The error that psycopg would have raised; None if it is not one of the server's."""
     seen: BaseException | None = error
     while seen is not None:

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
 import psycopg
+from django import db
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS, close_old_connections, connections, transaction
 from psycopg.conninfo import make_conninfo
 
 from pgbaton._codec import Encode
+from pgbaton._foreign import combined
 from pgbaton.client import Client
 from pgbaton.errors import IncompatibleServer
 from pgbaton.models import ClaimedJob
@@ -67,15 +69,30 @@ class ThreadsConnection:
         with wrapper.cursor(), transaction.mark_for_rollback_on_error(using=self._using):
             try:
                 yield wrapper.connection
-            except (psycopg.OperationalError, psycopg.InterfaceError):
-                wrapper.errors_occurred = True
-                raise
-            except IncompatibleServer as error:
-                raise IncompatibleServer(what_to_run(error)) from error
+            except psycopg.Error as error:
+                if isinstance(error, psycopg.OperationalError | psycopg.InterfaceError):
+                    wrapper.errors_occurred = True
+                raise _as_djangos(error) from error
 
     def savepoint(self) -> AbstractContextManager[Any]:
         """As the function; for `pgbaton.testing`."""
         return savepoint(self._using)
+
+
+def _as_djangos(error: psycopg.Error) -> psycopg.Error:
+    """The error, also of the class that Django has for it. Both use the names of PEP 249."""
+    if isinstance(error, IncompatibleServer):
+        error = IncompatibleServer(what_to_run(error))
+    name = next(kind.__name__ for kind in type(error).__mro__ if hasattr(db, kind.__name__))
+    return combined(error, getattr(db, name)())
+
+
+def pool_size() -> int | None:
+    """The size of Django's smallest connection pool, if it has one."""
+    pools = [database["OPTIONS"].get("pool") for database in connections.settings.values()]
+    options = [pool if isinstance(pool, Mapping) else {} for pool in pools if pool]
+    # psycopg_pool's defaults
+    return min((pool.get("max_size") or pool.get("min_size", 4) for pool in options), default=None)
 
 
 def savepoint(using: str) -> AbstractContextManager[Any]:

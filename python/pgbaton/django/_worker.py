@@ -2,29 +2,34 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterable
-from datetime import timedelta
+from typing import Any
 
-from django.db import connections
-from django.utils.module_loading import import_string
+from django.db import close_old_connections, connections
+from django.utils.module_loading import autodiscover_modules, import_string
 
+from pgbaton._arguments import argument
+from pgbaton._runtime.hooks import Failure
 from pgbaton._runtime.running import RunningJob
-from pgbaton.django._connections import close_connections, dsn_of, problem_of
-from pgbaton.django._framework import InvalidTaskBackend, task_backends
-from pgbaton.django.tasks import PgbatonBackend
+from pgbaton.django._connections import close_connections, dsn_of, pool_size, problem_of
+from pgbaton.django._framework import InvalidTaskBackend, normalize_json, task_backends
+from pgbaton.django.tasks import DECLARED, PgbatonBackend, PgbatonTask, job_of
+from pgbaton.schedules import add_timer, schedules_of
+from pgbaton.tasks import signature_of
 from pgbaton.worker import Worker
+
+log = logging.getLogger("pgbaton.django")
 
 
 def make_worker(
     backend: str = "default",
     queues: Iterable[str] | None = None,
     *,
-    capacity: int = 10,
-    worker_id: str | None = None,
-    shutdown_timeout: timedelta = timedelta(seconds=30),
     closes_connections: bool = True,
+    **options: Any,
 ) -> Worker:
-    """A worker for the queues of a backend.
+    """A worker for the queues of a backend; `options` override its `worker_options`.
 
     Raises:
         ValueError: the backend is not pgbaton's, its database is not PostgreSQL, it does not have
@@ -38,26 +43,83 @@ def make_worker(
         raise ValueError(f"QUEUES of the backend {backend!r} is empty, which means any: name some")
     if ours.queues and (unknown := set(wanted) - ours.queues):
         raise ValueError(f"QUEUES of the backend {backend!r} does not have {sorted(unknown)}")
-    worker = Worker(
-        dsn_of(ours.database),
-        worker_id=worker_id,
-        capacity=capacity,
-        shutdown_timeout=shutdown_timeout,
-    )
+    configured = dict(ours.options.get("worker_options", {}))
+    if own := configured.get("queue_capacity"):  # the settings serve workers of any queues
+        configured["queue_capacity"] = {
+            queue: n for queue, n in own.items() if queue in wanted or not queues
+        }
+    options = {"dsn": dsn_of(ours.database), **configured, **options}
+    timeout, rules = options.pop("timeout", None), options.pop("rules", None)
+    if closes_connections:
+        _fit_to_pool(options, wanted)
+    worker = Worker(**options)
     if closes_connections:
         worker.around(close_connections)
         # Those that Django keeps open would be in the way of who drops the database of a test.
         worker._hooks.at_thread_end.append(connections.close_all)
 
+    prepare = _preparation(ours)
+    autodiscover_modules("tasks")
+    declared = dict(DECLARED)
+
     # In a thread, also what is async: there it finds the connection that sync_to_async uses.
     def run(job: RunningJob) -> object:
-        return ours.run(job)
+        try:
+            return ours._attempt(job)
+        finally:
+            if job.job_type in DECLARED and job.job_type not in declared:
+                log.warning(
+                    "the timeout and schedule of %s are ignored: import it in an app's tasks.py",
+                    job.job_type,
+                )
+
+    @worker.on_failed_for_good
+    def send_task_finished(failure: Failure) -> None:
+        try:
+            ours._on_failed_for_good(failure)
+        finally:
+            if closes_connections:
+                close_old_connections()
 
     for queue in wanted:
-        worker.handler(queue)(run)
-    if prepare := _preparation(ours):
+        worker.handler(queue, timeout=timeout, rules=rules)(run)
+        for path, task in declared.items():
+            if task.timeout is not None:
+                worker.handler(queue, path, timeout=task.timeout, rules=rules)(run)
+            if (task.backend, task.queue_name) == (backend, queue):
+                _add_schedules(worker, task)
+    if prepare:
         prepare(worker)
     return worker
+
+
+def _add_schedules(worker: Worker, task: PgbatonTask[..., Any]) -> None:
+    for schedule in schedules_of(task.schedule):
+        with argument(f"the schedule of {task.module_path}"):
+            arguments = normalize_json(schedule.arguments)
+            signature_of(task.func).bind(*[None] * task.takes_context, **arguments)
+        add_timer(worker._hooks.timers, task.queue_name, schedule, job_of(task, [], arguments))
+
+
+def _fit_to_pool(options: dict[str, Any], queues: list[str]) -> None:
+    """Each running task may hold a connection; more tasks would fail waiting for one."""
+    if (size := pool_size()) is None:
+        return
+    own = options.get("queue_capacity") or {}
+    left, has_others = size - sum(own.values()), any(queue not in own for queue in queues)
+    if left < has_others:
+        raise ValueError(f"queue_capacity needs more than the {size} connections of Django's pool")
+    if not has_others:
+        return
+    if "capacity" not in options:
+        options["capacity"] = min(left, signature_of(Worker).parameters["capacity"].default)
+    elif options["capacity"] > left:
+        log.warning(
+            "capacity %s exceeds the %s connections of Django's pool: tasks may time out"
+            " waiting for one",
+            options["capacity"],
+            left,
+        )
 
 
 def _preparation(backend: PgbatonBackend) -> Callable[[Worker], object] | None:

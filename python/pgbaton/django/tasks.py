@@ -2,22 +2,33 @@
 
 from __future__ import annotations
 
-import builtins
-import inspect
+import logging
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
-from datetime import datetime
+from contextlib import suppress
+from dataclasses import dataclass, field, fields, replace
+from datetime import datetime, timedelta
+from functools import lru_cache, partial
+from importlib import import_module
 from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, overload
 
 from django.conf import settings
 from django.core import checks
-from django.db import DEFAULT_DB_ALIAS
+from django.db import DEFAULT_DB_ALIAS, DatabaseError
 from django.utils import timezone
 from django.utils.module_loading import import_string
 
-from pgbaton._arguments import SingleJob, argument, check_function, several
+from pgbaton._arguments import (
+    SingleJob,
+    argument,
+    check_duration,
+    check_function,
+    result_value,
+    several,
+)
+from pgbaton._runtime.hooks import Failure
 from pgbaton._runtime.outcomes import Cancelled, Fail, Snooze
+from pgbaton._runtime.running import RunningJob
 from pgbaton.django._connections import client, problem_of, savepoint
 from pgbaton.django._framework import (
     BaseTaskBackend,
@@ -33,9 +44,11 @@ from pgbaton.django._framework import (
     task_finished,
     task_started,
 )
+from pgbaton.django._results import history_of, local, raised_error, stored_error
 from pgbaton.errors import UnknownJob
 from pgbaton.models import ClaimedJob, JobAttempt, JobInfo, JobState
-from pgbaton.tasks import made_of, names_for
+from pgbaton.schedules import Schedules, schedules_of
+from pgbaton.tasks import made_of, names_for, scoped, signature_of
 
 __all__ = ["PgbatonBackend", "PgbatonTask", "task"]
 
@@ -43,6 +56,11 @@ P = ParamSpec("P")
 R = TypeVar("R")
 Key = str | Callable[..., Any]
 
+log = logging.getLogger("pgbaton.django")
+
+DECLARED: dict[str, PgbatonTask[..., Any]] = {}
+"""Tasks with a schedule or timeout, which a worker must know at its start, by module path."""
+UNKNOWN_TASK_DELAY = timedelta(seconds=60)
 MIDDLE = 100
 """The priority of pgbaton that Django's 0 stands for."""
 STATUS = {
@@ -70,6 +88,11 @@ class PgbatonTask(TaskOf[P, R]):
         on_duplicate (str): error, skip for the earlier job, or replace to take its place; default
             error.
         max_attempts (int): runs at most; default the queue's.
+        task_dedup_id (str | Callable): like dedup_id, which all tasks of a queue share, but scoped
+            to this task; default none.
+        timeout (timedelta): how long an attempt may run; default the worker's.
+        schedule (str | timedelta | Schedule | list[Schedule]): when workers enqueue it; default
+            never.
     """
 
     singleton_key: Key | None = None
@@ -77,17 +100,35 @@ class PgbatonTask(TaskOf[P, R]):
     dedup_id: Key | None = None
     on_duplicate: str | None = None
     max_attempts: int | None = None
+    task_dedup_id: Key | None = None
+    timeout: timedelta | None = None
+    schedule: Schedules = field(default=None, hash=False)
 
     def __post_init__(self) -> None:
         """Refuses what would only be found out when it is enqueued."""
         super().__post_init__()
-        parameters = inspect.signature(self.func).parameters
-        for field in ("singleton_key", "dedup_id"):
-            key = getattr(self, field)
+        for option in ("singleton_key", "dedup_id", "task_dedup_id"):
+            key = getattr(self, option)
             if key is not None and not isinstance(key, str):
-                with argument(field):
+                with argument(option):
                     check_function(key, "a str, or one of the arguments")
-                names_for(key, parameters, f"the {field} of {self.name}")
+                names_for(key, signature_of(self.func).parameters, f"the {option} of {self.name}")
+        with argument("timeout"):
+            check_duration(self.timeout)
+        if schedules_of(self.schedule) or self.timeout is not None:
+            DECLARED.setdefault(self.module_path, self)  # not the copies that `using` makes
+
+    def __copy__(self) -> PgbatonTask[P, R]:
+        return replace(self)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """By its name and what `using` changed, since a key may be a lambda."""
+        declared = import_string(self.module_path)
+        options = {one.name: getattr(self, one.name) for one in fields(self)}
+        if not isinstance(declared, PgbatonTask):  # made by a call, so the function pickles
+            return partial(type(self), **options), ()
+        changes = {name: v for name, v in options.items() if v != getattr(declared, name)}
+        return _unpickled, (self.module_path, changes)
 
     def using(
         self,
@@ -101,6 +142,7 @@ class PgbatonTask(TaskOf[P, R]):
         dedup_id: Key | None = None,
         on_duplicate: str | None = None,
         max_attempts: int | None = None,
+        task_dedup_id: Key | None = None,
     ) -> PgbatonTask[P, R]:
         """The same task with other options; None leaves one as it is."""
         changes = {
@@ -113,9 +155,14 @@ class PgbatonTask(TaskOf[P, R]):
             "dedup_id": dedup_id,
             "on_duplicate": on_duplicate,
             "max_attempts": max_attempts,
+            "task_dedup_id": task_dedup_id,
         }
-        given = {name: value for name, value in changes.items() if value is not None}
-        return replace(self, **given)  # type: ignore[arg-type]
+        given: dict[str, Any] = {
+            name: value for name, value in changes.items() if value is not None
+        }
+        if task_dedup_id is not None:
+            given.setdefault("dedup_id", None)
+        return replace(self, **given)
 
 
 @overload
@@ -134,6 +181,9 @@ def task(
     dedup_id: Callable[..., Any] | None = None,
     on_duplicate: str | None = None,
     max_attempts: int | None = None,
+    task_dedup_id: Key | None = None,
+    timeout: timedelta | None = None,
+    schedule: Schedules = None,
 ) -> Callable[[Callable[Concatenate[TaskContext[Any, Any], P], R]], PgbatonTask[P, R]]: ...
 
 
@@ -149,6 +199,9 @@ def task(
     dedup_id: Callable[..., Any] | None = None,
     on_duplicate: str | None = None,
     max_attempts: int | None = None,
+    task_dedup_id: Key | None = None,
+    timeout: timedelta | None = None,
+    schedule: Schedules = None,
 ) -> Callable[[Callable[P, R]], PgbatonTask[P, R]]: ...
 
 
@@ -165,6 +218,9 @@ def task(
     dedup_id: Callable[..., Any] | None = None,
     on_duplicate: str | None = None,
     max_attempts: int | None = None,
+    task_dedup_id: Key | None = None,
+    timeout: timedelta | None = None,
+    schedule: Schedules = None,
 ) -> Any:
     """Django's own decorator, with what pgbaton has beyond it.
 
@@ -182,6 +238,11 @@ def task(
         on_duplicate (str): what such a second call is: error, skip for the earlier job, or replace
             to take its place; default error.
         max_attempts (int): runs at most; default the queue's.
+        task_dedup_id (str | Callable): like dedup_id, which all tasks of a queue share, but scoped
+            to this task; default none.
+        timeout (timedelta): how long an attempt may run; default the worker's.
+        schedule (str | timedelta | Schedule | list[Schedule]): when workers enqueue it; default
+            never.
 
     Returns:
         PgbatonTask: the task.
@@ -203,6 +264,9 @@ def task(
             dedup_id=dedup_id,
             on_duplicate=on_duplicate,
             max_attempts=max_attempts,
+            task_dedup_id=task_dedup_id,
+            timeout=timeout,
+            schedule=schedule,
         )
 
     return declare if function is None else declare(function)
@@ -214,7 +278,8 @@ class PgbatonBackend(BaseTaskBackend):
     In OPTIONS of the setting TASKS: `database`, the alias of the database with the jobs (default
     `default`), and `queues`, what `create_queue` is given for a queue when `migrate` creates it,
     for example `{"orders": {"policy": "fifo", "max_attempts": 5}}`; `worker`, a function, or its
-    dotted name, that is given the `Worker` of `pgbaton_worker` before it runs; and `page`, the
+    dotted name, that is given the `Worker` of `pgbaton_worker` before it runs; `worker_options`,
+    keyword arguments of that `Worker`, and `timeout` and `rules` of its handlers; and `page`, the
     address of `pgbaton serve`, to which the admin has a link.
     """
 
@@ -244,6 +309,8 @@ class PgbatonBackend(BaseTaskBackend):
         job = job_of(task, result.args, result.kwargs)
         id = client(self.database).enqueue_job(task.queue_name, **job)
         object.__setattr__(result, "id", str(id))
+        if dedup_id := job.get("dedup_id"):
+            _warn_of_collision(self.alias, id, dedup_id, task.module_path)
         task_enqueued.send(type(self), task_result=result)
         return result
 
@@ -261,18 +328,18 @@ class PgbatonBackend(BaseTaskBackend):
             task = self._task(job.job_type)
         except (ImportError, Fail) as error:
             raise TaskResultDoesNotExist(f"{result_id}: {error}") from error
+        history, finished_at = history_of(attempts), job.finished_at
+        if job.state is JobState.FAILED and attempts:
+            finished_at = finished_at or attempts[-1].ended_at
         result = self._result(
-            replace(task, **self._options_of(job)),
+            self._as_enqueued(task, job, has_failed=bool(history["errors"])),
             id=str(job.id),
             status=STATUS.get(job.state, TaskResultStatus.READY),
             enqueued_at=local(job.created_at),
-            started_at=local(job.started_at),
-            finished_at=local(job.finished_at),
-            last_attempted_at=local(job.claimed_at),
+            finished_at=local(finished_at),
             args=job.payload["args"],
             kwargs=job.payload["kwargs"],
-            errors=errors_of(attempts),
-            worker_ids=[attempt.worker_id or "" for attempt in attempts],
+            **history,
         )
         object.__setattr__(result, "_return_value", job.result)
         return result
@@ -282,7 +349,13 @@ class PgbatonBackend(BaseTaskBackend):
         found: list[checks.CheckMessage] = [*super().check(**kwargs)]
         if problem := problem_of(self.database):
             found.append(checks.Error(problem, hint="OPTIONS['database'] of TASKS names it."))
-        if unknown := self.options.keys() - {"database", "page", "queues", "worker"}:
+        if unknown := self.options.keys() - {
+            "database",
+            "page",
+            "queues",
+            "worker",
+            "worker_options",
+        }:
             found.append(checks.Error(f"OPTIONS of TASKS[{self.alias!r}] has {sorted(unknown)}"))
         if "pgbaton.django" not in settings.INSTALLED_APPS:
             found.append(
@@ -297,33 +370,75 @@ class PgbatonBackend(BaseTaskBackend):
 
         Raises:
             Fail: the job is no task's.
-            ImportError: there is no such task here, maybe not yet.
+            Snooze: this release has no such task; the job waits for a worker that has.
+            ImportError: the task's module cannot be imported.
         """
+        try:
+            return self._attempt(job)
+        except BaseException as error:
+            if is_final(job, error):
+                self._send_failed(job, raised_error(error))
+            raise
+
+    def _attempt(self, job: ClaimedJob) -> Any:
+        """`run` for a worker that has the hook `_on_failed_for_good`."""
+        if _is_unknown(job.job_type):
+            log.warning("job %s is deferred: this release has no task %s", job.id, job.job_type)
+            raise Snooze(UNKNOWN_TASK_DELAY)
+        result = self._running(job)
+        task_started.send_robust(sender=type(self), task_result=result)
+        context = [TaskContext(task_result=result)] if result.task.takes_context else []
+        returned = normalize_json(result.task.call(*context, *result.args, **result.kwargs))
+        result_value(returned)  # what cannot be stored fails before success is announced
+        if not (isinstance(job, RunningJob) and (job._run.is_lost or job._run.has_seen_cancel)):
+            object.__setattr__(result, "_return_value", returned)
+            self._finish(result, TaskResultStatus.SUCCESSFUL)
+        return returned
+
+    def _on_failed_for_good(self, failure: Failure) -> None:
+        """The server decides what is final, also after a timeout or a lost lease."""
+        error = failure.error
+        if error is None:
+            self._send_failed(failure.job, stored_error(failure.message))
+            return
+        described, stack = raised_error(error), error.__traceback__
+        try:
+            raise error  # Django's own receiver logs sys.exc_info()
+        except BaseException:
+            error.__traceback__ = stack
+            self._send_failed(failure.job, described)
+
+    def _send_failed(self, job: ClaimedJob, error: TaskError) -> None:
+        with suppress(ImportError, Fail):  # no task, so no TaskResult
+            result = self._running(job)
+            result.errors.append(error)
+            self._finish(result, TaskResultStatus.FAILED)
+
+    def _running(self, job: ClaimedJob) -> TaskResult[..., Any]:
         task = self._task(job.job_type)
         if not is_call(job.payload):
             raise Fail(f"the payload of a task has args and kwargs: {job.payload!r:.200}")
-        result = self._result(
-            task,
+        worker_id = job.worker_id if isinstance(job, RunningJob) else ""
+        current = JobAttempt(job.attempt, "running", job.claimed_at, None, worker_id, None, None)
+        history = history_of([*self._earlier_attempts(job), current])
+        history["worker_ids"][:0] = [""] * (job.attempt - len(history["worker_ids"]))
+        return self._result(
+            self._as_enqueued(task, job, has_failed=job.attempt > 1),
             id=str(job.id),
             status=TaskResultStatus.RUNNING,
             enqueued_at=local(job.created_at),
-            started_at=timezone.now(),
-            last_attempted_at=local(job.claimed_at),
             args=job.payload["args"],
             kwargs=job.payload["kwargs"],
-            worker_ids=[""] * job.attempt,
+            **history,
         )
-        task_started.send_robust(sender=type(self), task_result=result)
-        context = [TaskContext(task_result=result)] if task.takes_context else []
-        try:
-            returned = normalize_json(task.call(*context, *result.args, **result.kwargs))
-        except BaseException as error:
-            if is_final(job, error):
-                self._finish(result, TaskResultStatus.FAILED)
-            raise
-        object.__setattr__(result, "_return_value", returned)
-        self._finish(result, TaskResultStatus.SUCCESSFUL)
-        return returned
+
+    def _earlier_attempts(self, job: ClaimedJob) -> list[JobAttempt]:
+        """Empty if they cannot be read, as without pgbaton_monitor: the task runs all the same."""
+        if job.attempt > 1:
+            with suppress(DatabaseError), savepoint(self.database):
+                attempts = client(self.database).job_attempts(job.id, 1000)
+                return [one for one in reversed(attempts) if one.attempt < job.attempt]
+        return []
 
     def _finish(self, result: TaskResult[..., Any], status: TaskResultStatus) -> None:
         object.__setattr__(result, "status", status)
@@ -354,13 +469,17 @@ class PgbatonBackend(BaseTaskBackend):
         except UnknownJob:
             return None, []
 
-    def _options_of(self, job: JobInfo) -> dict[str, Any]:
-        is_valid = not self.queues or job.queue in self.queues
-        return {
+    def _as_enqueued(
+        self, task: Task[P, R], job: JobInfo | ClaimedJob, has_failed: bool
+    ) -> Task[P, R]:
+        """After a failure, run_at is the time of the retry."""
+        options: dict[str, Any] = {
             "priority": max(-100, min(100, job.priority - MIDDLE)),
-            "run_after": local(job.run_at) if job.attempt == 0 else None,
-            **({"queue_name": job.queue} if is_valid else {}),
+            "run_after": None if has_failed else local(job.run_at),
         }
+        if not self.queues or job.queue in self.queues:
+            options |= {"backend": self.alias, "queue_name": job.queue}
+        return replace(task, **options)
 
 
 UNKNOWN: Mapping[str, Any] = {
@@ -384,6 +503,8 @@ def job_of(task: Task[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any])
         job["singleton_key"] = made_by("singleton_key", task, args, kwargs)
         job["tags"] = task.tags
         job["dedup_id"] = made_by("dedup_id", task, args, kwargs)
+        if task.dedup_id is None:
+            job["dedup_id"] = scoped(task.module_path, made_by("task_dedup_id", task, args, kwargs))
         job["max_attempts"] = task.max_attempts
         if task.on_duplicate is not None:
             job["on_duplicate"] = task.on_duplicate
@@ -391,16 +512,16 @@ def job_of(task: Task[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any])
 
 
 def made_by(
-    field: str, task: Task[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]
+    option: str, task: Task[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]
 ) -> str | None:
     """A text as it is, or what a function makes of the arguments that it names."""
-    key = getattr(task, field)
+    key = getattr(task, option)
     if key is None or isinstance(key, str):
         return key
     context = [None] if task.takes_context else []
-    bound = inspect.signature(task.func).bind(*context, *args, **kwargs)
+    bound = signature_of(task.func).bind(*context, *args, **kwargs)
     bound.apply_defaults()
-    what = f"the {field} of {task.name}"
+    what = f"the {option} of {task.name}"
     return made_of(key, names_for(key, bound.arguments, what), bound.arguments, what)
 
 
@@ -420,31 +541,38 @@ def is_final(job: ClaimedJob, error: BaseException) -> bool:
     return job.max_attempts is not None and job.attempt >= job.max_attempts
 
 
-def errors_of(attempts: Sequence[JobAttempt]) -> list[TaskError]:
-    """Of messages like `ValueError: no funds (shop.py:12 in charge)`."""
-    return [
-        TaskError(
-            exception_class_path=class_path(attempt.error_message),
-            traceback=attempt.error_stack or attempt.error_message,
+def _is_unknown(path: str) -> bool:
+    """Whether this release lacks the name, as opposed to failing to import its module."""
+    module, _, name = path.rpartition(".")
+    if not module or module.startswith("."):
+        return False
+    try:
+        return not hasattr(import_module(module), name)
+    except ModuleNotFoundError as error:
+        if not f"{module}.".startswith(f"{error.name}."):
+            raise
+        return True
+
+
+def _unpickled(path: str, changes: dict[str, Any]) -> Any:
+    return replace(import_string(path), **changes)
+
+
+@lru_cache(maxsize=1000)
+def _tasks_of_job(backend: str, job_id: int, dedup_id: str) -> set[str]:
+    """The tasks for which this process recently got that job."""
+    return set()
+
+
+def _warn_of_collision(backend: str, job_id: int, dedup_id: str, path: str) -> None:
+    paths = _tasks_of_job(backend, job_id, dedup_id)
+    paths.add(path)
+    if len(paths) > 1:
+        log.warning(
+            "%s share the dedup_id %s, so only one of them runs; use task_dedup_id to run each",
+            " and ".join(sorted(paths)),
+            dedup_id,
         )
-        for attempt in attempts
-        if attempt.error_message is not None
-    ]
-
-
-def class_path(message: str) -> str:
-    found = re.match(r"[A-Za-z_][\w.]*(?=:|$| \()", message)
-    name = found[0] if found else "Exception"
-    if "." in name:
-        return name
-    return f"builtins.{name if hasattr(builtins, name) else 'Exception'}"
-
-
-def local(instant: datetime | None) -> datetime | None:
-    """As Django has instants with this USE_TZ."""
-    if instant is None or settings.USE_TZ:
-        return instant
-    return timezone.make_naive(instant)
 
 
 def aware(instant: datetime | None) -> datetime | None:

@@ -122,7 +122,9 @@ def test_a_job_has_no_function_called_that_is_no_task(in_test_case: None) -> Non
     later = ours.enqueue_job("default", call, job_type="shop.tasks.of_a_newer_version")
     ran = run_tasks(raise_errors=False)
     assert sorted(ran.failed) == wrong
-    assert ran.retried == [later]
+    assert ran.retried == []
+    assert ours.get_job(later).attempt == 0
+    assert ours.get_job(later).run_at is not None
 
 
 def test_time_passes_for_run_after(in_test_case: None) -> None:

@@ -2,16 +2,54 @@
 
 from __future__ import annotations
 
+from argparse import BooleanOptionalAction
 from datetime import timedelta
 from typing import Any
 
 import psycopg
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from pgbaton._text import sentence
+from pgbaton._extras import MissingExtra
+from pgbaton._runtime.restart import restart, run_reloading
+from pgbaton._text import printable, sentence
 from pgbaton.django._connections import what_to_run
 from pgbaton.django._worker import make_worker
 from pgbaton.errors import IncompatibleServer, UnknownQueue
+
+# Options of Worker. One that is not given comes from OPTIONS["worker_options"].
+NUMBERS = {
+    "capacity": "tasks that run at once; default 10, or the size of Django's pool if smaller",
+    "batch_size": "jobs claimed in one call",
+    "key_batch_size": "consecutive jobs of one key claimed together",
+    "max_jobs": "restart after this many jobs",
+    "max_memory": "restart above this many bytes of resident memory",
+    "max_hung_threads": "hung threads that are replaced before /healthz fails",
+}
+DURATIONS = {
+    "timeout": "time limit for tasks that have none of their own",
+    "lease": "duration of a lease; default the queue's",
+    "poll_every": "polling interval",
+    "call_timeout": "time limit for the worker's database calls",
+    "shutdown_timeout": "how long tasks may go on after a stop; default 30",
+}
+SWITCHES = {
+    "listen": "wake up on notifications",
+    "maintenance": "run maintenance every minute",
+    "keep_stacks": "store the tracebacks of failures",
+    "create_queues": "create missing queues with default settings",
+}
+
+
+def _flag(name: str) -> str:
+    return f"--{name.replace('_', '-')}"
+
+
+def _worker_options(options: dict[str, Any]) -> dict[str, Any]:
+    return {
+        name: timedelta(seconds=options[name]) if name in DURATIONS else options[name]
+        for name in (*NUMBERS, *DURATIONS, *SWITCHES, "worker_id", "listen_dsn", "tags")
+        if options[name] is not None
+    }
 
 
 class Command(BaseCommand):
@@ -22,18 +60,16 @@ class Command(BaseCommand):
         parser.add_argument(
             "--queue", action="append", metavar="NAME", help="only this one; may be repeated"
         )
-        parser.add_argument(
-            "--capacity", type=int, default=10, help="tasks that run at once; default 10"
-        )
         parser.add_argument("--worker-id", help="its name; default host, process and a random part")
-        parser.add_argument(
-            "--shutdown-timeout",
-            type=float,
-            default=30,
-            metavar="SECONDS",
-            help="how long tasks may go on after a stop; default 30",
-        )
-
+        parser.add_argument("--listen-dsn", help="a direct connection to listen on, past a pooler")
+        parser.add_argument("--tag", action="append", dest="tags", help="only jobs with this tag")
+        for name, text in NUMBERS.items():
+            parser.add_argument(_flag(name), type=int, metavar="N", help=text)
+        for name, text in DURATIONS.items():
+            parser.add_argument(_flag(name), type=float, metavar="SECONDS", help=text)
+        for name, text in SWITCHES.items():
+            parser.add_argument(_flag(name), action=BooleanOptionalAction, help=text)
+        parser.add_argument("--reload", action="store_true", help="restart when the code changes")
         parser.add_argument(
             "--burst",
             action="store_true",
@@ -45,14 +81,10 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         try:
-            worker = make_worker(
-                options["backend"],
-                options["queue"],
-                capacity=options["capacity"],
-                worker_id=options["worker_id"],
-                shutdown_timeout=timedelta(seconds=options["shutdown_timeout"]),
-            )
-        except ValueError as error:
+            if options["reload"] and run_reloading():
+                return
+            worker = make_worker(options["backend"], options["queue"], **_worker_options(options))
+        except (MissingExtra, OverflowError, TypeError, ValueError) as error:
             raise CommandError(str(error)) from error
         self.stdout.write(f"worker {worker.worker_id} runs", ending="\n")
         self.stdout.flush()
@@ -66,8 +98,10 @@ class Command(BaseCommand):
                 " migrate"
             ) from error
         except psycopg.Error as error:
-            raise CommandError(sentence(error)) from error
+            raise CommandError(printable(sentence(error))) from error
         except (OSError, ValueError) as error:  # of health
             raise CommandError(str(error)) from error
+        if worker.needs_restart:
+            restart()
         if options["burst"] and counts.failed:
             raise CommandError(f"{counts.failed} tasks failed")

@@ -1,0 +1,61 @@
+"""The attempts of a job as fields of Django's TaskResult."""
+
+from __future__ import annotations
+
+import builtins
+import re
+import traceback
+from collections.abc import Sequence
+from datetime import datetime
+from typing import Any
+
+from django.conf import settings
+from django.utils import timezone
+
+from pgbaton.django._framework import TaskError
+from pgbaton.models import JobAttempt
+
+
+def history_of(attempts: Sequence[JobAttempt]) -> dict[str, Any]:
+    """`attempts` are in order, the first one first."""
+    starts = [attempt.claimed_at for attempt in attempts if attempt.claimed_at]
+    return {
+        "started_at": local(starts[0]) if starts else None,
+        "last_attempted_at": local(starts[-1]) if starts else None,
+        "worker_ids": [attempt.worker_id or "" for attempt in attempts],
+        "errors": [
+            stored_error(attempt.error_message, attempt.error_stack)
+            for attempt in attempts
+            if attempt.error_message is not None
+        ],
+    }
+
+
+def raised_error(error: BaseException) -> TaskError:
+    return TaskError(
+        exception_class_path=f"{type(error).__module__}.{type(error).__qualname__}",
+        traceback="".join(traceback.format_exception(error)),
+    )
+
+
+def stored_error(message: str, stack: str | None = None) -> TaskError:
+    return TaskError(exception_class_path=_class_path(message, stack), traceback=stack or message)
+
+
+def _class_path(message: str, stack: str | None) -> str:
+    """Messages are like `ValueError: no funds (shop.py:12 in charge)`; Fail's has no class."""
+    found = re.search(rf"^[\w.<>]+(?=: {re.escape(message)}\n?\Z)", stack or "", re.M)
+    found = found or re.match(r"[A-Za-z_][\w.<>]*(?=:|$| \()", message)
+    name = found[0] if found else "Exception"
+    if "." in name:
+        return name
+    kind = getattr(builtins, name, None)
+    is_builtin = isinstance(kind, type) and issubclass(kind, BaseException)
+    return f"builtins.{name if is_builtin else 'Exception'}"
+
+
+def local(instant: datetime | None) -> datetime | None:
+    """As Django has instants with this USE_TZ."""
+    if instant is None or settings.USE_TZ:
+        return instant
+    return timezone.make_naive(instant)

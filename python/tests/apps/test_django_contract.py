@@ -1,0 +1,214 @@
+"""The backend compared with Django's ImmediateBackend, and what a deployment needs of it."""
+
+import importlib
+import pickle
+import sys
+from dataclasses import fields
+from datetime import timedelta
+
+import psycopg
+import pytest
+
+from pgbaton import Client, Fail, UnknownQueue
+
+pytestmark = pytest.mark.usefixtures("shop")
+
+
+def burst(**options):
+    from pgbaton.django._worker import make_worker
+
+    return make_worker(worker_id="w", **options).run(burst=True)
+
+
+def described(result):
+    """Every field, without what must differ: ids, times and stack frames."""
+    seen = {field.name: getattr(result, field.name) for field in fields(result)}
+    times = [seen[f"{name}_at"] for name in ("enqueued", "started", "last_attempted", "finished")]
+    assert list(filter(None, times)) == sorted(filter(None, times))
+    task = result.task
+    return seen | {
+        **{name: type(value) for name, value in seen.items() if name.endswith(("_at", "id"))},
+        "task": (task.func, task.priority, task.queue_name, task.run_after),
+        "backend": result.backend == task.backend,
+        "worker_ids": [bool(worker) for worker in result.worker_ids],
+        "errors": [(e.exception_class, e.traceback.splitlines()[-1]) for e in result.errors],
+    }
+
+
+@pytest.fixture
+def signals():
+    from pgbaton.django._framework import task_enqueued, task_finished, task_started
+
+    sent = []
+
+    def receive(signal, task_result, **_):
+        sent.append((signal, described(task_result), sys.exc_info()[0]))
+
+    for signal in (task_enqueued, task_started, task_finished):
+        signal.connect(receive)
+    yield sent
+    for signal in (task_enqueued, task_started, task_finished):
+        signal.disconnect(receive)
+
+
+@pytest.mark.parametrize(
+    ("name", "args"),
+    [
+        ("add", [1]),
+        ("add_async", [1, 2]),
+        ("attempt", [1]),
+        ("fail", ["broke"]),
+        ("fail", ["exit"]),
+        ("fail", ["object"]),
+    ],
+    ids=str,
+)
+def test_results_and_signals_are_those_of_the_immediate_backend(signals, name, args):
+    from django.conf import settings
+    from django.test import override_settings
+    from shop import tasks
+
+    from pgbaton.django._framework import BaseTaskBackend
+
+    immediate = BaseTaskBackend.__module__.replace("base", "immediate.ImmediateBackend")
+    backends = {"now": {"BACKEND": immediate, "QUEUES": []}, "other": settings.TASKS["default"]}
+    task = getattr(tasks, name).using(priority=-3, queue_name="mail", max_attempts=1)
+    with override_settings(TASKS={**settings.TASKS, **backends}):
+        expected = described(task.using(backend="now").enqueue(*args))
+        result = task.using(backend="other").enqueue(*args)
+        burst(backend="other")
+        result.refresh()
+        assert described(result) == described(result.task.get_result(result.id)) == expected
+    assert signals[3:] == signals[:3]
+
+
+def test_a_retry_knows_the_earlier_attempts(signals):
+    from shop.tasks import NoFunds, attempt
+
+    from pgbaton import Retry
+
+    result = attempt.enqueue(at_least=2)
+    while not result.is_finished:
+        burst(rules={NoFunds: Retry(after=timedelta(0))})
+        result.refresh()
+    assert result.started_at < result.last_attempted_at
+    assert len(result.errors) == 1
+    assert signals[-1][1] == described(result)
+
+
+def test_the_server_decides_that_a_failure_is_final(signals):
+    from shop.tasks import NoFunds, fail
+
+    fail.enqueue("broke")
+    burst(rules={NoFunds: Fail()})
+    assert [seen["status"] for _, seen, _ in signals] == ["READY", "RUNNING", "FAILED"]
+
+
+def test_errors_have_djangos_classes_too(shop):
+    from django import db
+    from shop.tasks import ship
+
+    from pgbaton.django import client
+
+    with shop.transaction(), db.transaction.atomic():
+        Client(connection=shop).enqueue_job("orders", singleton_key="order 1")
+        db.connection.cursor().execute("set local lock_timeout = '10ms'")
+        with pytest.raises(db.OperationalError) as locked:
+            ship.enqueue(1)
+    assert isinstance(locked.value, psycopg.errors.LockNotAvailable)
+    assert locked.value.__cause__.sqlstate == locked.value.sqlstate == "55P03"
+    with pytest.raises(db.DatabaseError) as unknown:
+        client().enqueue_job("missing")
+    for error in (unknown.value, pickle.loads(pickle.dumps(unknown.value))):  # noqa: S301
+        assert isinstance(error, UnknownQueue)
+        assert error.hint
+
+
+def test_dedup_ids_of_a_task_and_of_a_queue(caplog):
+    from shop.tasks import add, remind
+
+    def ids(**option):
+        return [t.using(on_duplicate="skip", **option).enqueue(1).id for t in (add, remind, add)]
+
+    first, other, again = ids(task_dedup_id="17")
+    assert first == again != other
+    assert "task_dedup_id" not in caplog.text
+    assert len(set(ids(dedup_id="17"))) == 1
+    assert "use task_dedup_id" in caplog.text
+
+
+def test_a_task_with_a_key_is_pickled():
+    from shop.tasks import ship
+
+    task = ship.using(priority=5)
+    assert pickle.loads(pickle.dumps(task)) == task  # noqa: S301
+
+
+def test_an_unknown_task_waits_and_a_broken_module_fails(shop, tmp_path, monkeypatch):
+    (tmp_path / "broken_tasks.py").write_text("import not_installed")
+    monkeypatch.syspath_prepend(tmp_path)
+    client, call = Client(connection=shop), {"args": [], "kwargs": {}}
+    paths = ["shop.tasks.new", "new_app.tasks.new", "broken_tasks.old"]
+    ids = [client.enqueue_job("default", call, job_type=path, max_attempts=1) for path in paths]
+    assert burst().failed == 1
+    assert [client.get_job(job).attempt for job in ids] == [0, 0, 1]
+
+
+@pytest.mark.parametrize(
+    ("pool", "options", "capacity"),
+    [
+        (True, {}, 4),
+        ({"max_size": 50}, {}, 10),
+        ({"min_size": 6}, {"queue_capacity": {"mail": 1}}, 5),
+        (True, {"capacity": 8}, 8),
+    ],
+)
+def test_the_capacity_follows_the_pool(monkeypatch, caplog, pool, options, capacity):
+    from django.db import connection
+
+    from pgbaton.django._worker import _fit_to_pool
+
+    fitted = dict(options)
+    with monkeypatch.context() as patch:
+        patch.setitem(connection.settings_dict, "OPTIONS", {"pool": pool})
+        _fit_to_pool(fitted, ["default", "mail"])
+    assert fitted["capacity"] == capacity
+    assert ("pool" in caplog.text) == ("capacity" in options)
+
+
+def test_flags_override_the_settings():
+    from django.conf import settings
+    from django.core.management import call_command
+    from django.test import override_settings
+    from shop.tasks import add, remind
+
+    options = {"worker_options": {"worker_id": "settings", "tags": ["shop"]}}
+    results = add.enqueue(1), remind.enqueue(1)
+    with override_settings(TASKS={"default": {**settings.TASKS["default"], "OPTIONS": options}}):
+        call_command("pgbaton_worker", "--burst", "--worker-id=flag", "--timeout=60", "--no-listen")
+    assert [one.task.get_result(one.id).worker_ids for one in results] == [[], ["flag"]]
+
+
+@pytest.fixture
+def periodic():
+    from pgbaton.django.tasks import DECLARED
+
+    yield importlib.import_module("shop.periodic")
+    del sys.modules["shop.periodic"]
+    DECLARED.clear()
+
+
+def test_a_timeout_fails_the_task(periodic, signals):
+    periodic.endless.enqueue()
+    assert burst().failed == 1
+    assert [seen["status"] for _, seen, _ in signals] == ["READY", "RUNNING", "FAILED"]
+    assert "ran longer" in signals[-1][1]["errors"][0][1]
+
+
+def test_a_periodic_task(periodic, shop):
+    burst()
+    shop.execute("update pgbaton.schedule set next_run_at = next_run_at - interval '3 years'")
+    assert burst().completed == 1
+    [schedule] = Client(connection=shop).list_schedules()
+    assert schedule.name == "default/shop.periodic.report"
+    assert periodic.report.get_result(str(schedule.last_job_id)).return_value == "eu 01-01 00:00"

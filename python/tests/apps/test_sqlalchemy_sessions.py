@@ -1,0 +1,49 @@
+"""Sessions with `binds`, and errors that SQLAlchemy's users can catch."""
+
+import asyncio
+
+import pytest
+from psycopg.conninfo import conninfo_to_dict
+from sqlalchemy import URL, column, create_engine, exc, table
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session
+from sqlalchemy.pool import NullPool
+
+from pgbaton import AsyncClient, Client, UnknownQueue
+
+ONE, OTHER = table("one", column("id")), table("other", column("id"))
+
+
+def url(dsn, driver):
+    parts = conninfo_to_dict(dsn)
+    values = (parts.get(name) for name in ("user", "password", "host", "port", "dbname"))
+    return URL.create(f"postgresql+{driver}", *values)
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
+def test_an_error_has_both_classes(dsn, driver):
+    async def enqueue():
+        if driver == "asyncpg":
+            engine = create_async_engine(url(dsn, driver), poolclass=NullPool)
+            async with AsyncSession(binds={ONE: engine}) as session:
+                return await AsyncClient(connection=session).enqueue_job("missing", "private")
+        with Session(binds={ONE: create_engine(url(dsn, driver), poolclass=NullPool)}) as session:
+            return Client(connection=session).enqueue_job("missing", "private")
+
+    with pytest.raises(exc.DBAPIError) as caught:
+        asyncio.run(enqueue())
+    assert isinstance(caught.value, UnknownQueue)
+    assert caught.value.hint
+    assert caught.value.orig is not None
+    assert "private" not in str(caught.value)
+
+
+def test_two_engines_are_ambiguous(dsn):
+    binds = {one: create_engine(url(dsn, "psycopg")) for one in (ONE, OTHER)}
+    with pytest.raises(exc.UnboundExecutionError, match="2 PostgreSQL engines: pass"):
+        Client(connection=Session(binds=binds)).version()
+
+
+def test_the_url_of_an_engine_is_a_dsn(dsn):
+    with Client(url(dsn, "asyncpg").render_as_string(hide_password=False)) as client:
+        assert client.list_queues() == []
