@@ -1,7 +1,7 @@
 # Installs what the targets of the Makefile need: Python packages and programs (docs/dependencies.md).
 # All output goes to stderr, because `make -s db` prints the DSN to stdout.
 
-.PHONY: lock test-lowest
+.PHONY: lock test-lowest test-pythons
 
 LOCK := .ci/constraints.txt
 # build/bin holds the programs that `tools` got without root.
@@ -101,3 +101,26 @@ test-lowest: tools $(VENV)/.dev ## run a focused set of tests with the lowest ve
 		--extra demo --extra django --extra otel --extra reload --group lowest -e . \
 		$$(grep -o $(LOWEST_TOOLS:%=-e '^%==[^ ]*') $(LOCK))
 	build/lowest/bin/python -m pytest -m "not proof" -W ignore::DeprecationWarning $(addprefix python/tests/,$(LOWEST_TESTS))
+
+PYTHONS ?= 3.11 3.12 3.13 3.14
+CONDA ?= $(firstword $(foreach name,micromamba mamba conda,$(shell command -v $(name))))
+# The tests that depend most on the interpreter. From 3.12 on they run with Django 6.
+PYTHONS_TESTS ?= test_async_client.py test_dsn.py test_portability.py text/test_log_text.py cli/test_files.py \
+	worker/test_handlers.py worker/test_tasks.py worker/test_round_trip.py worker/test_tracing.py \
+	apps/test_django_tasks.py apps/test_django_worker.py apps/test_django_contract.py
+PYTHONS_TOOLS := attrs click hypothesis opentelemetry-sdk psutil pydantic pytest pytest-timeout sqlalchemy
+# On 3.14 Hypothesis warns about its own random generator.
+PYTHONS_FLAGS := -m "not proof" -W 'ignore:It looks like `register_random`'
+
+test-pythons: $(VENV)/.embedded $(PYTHONS:%=build/python-%/.ready) ## run a focused set of tests on Python 3.11 to 3.14
+	@status=0; for version in $(PYTHONS); do echo "Python $$version"; build/python-$$version/bin/python -m pytest -q \
+		$(PYTHONS_FLAGS) $(TEST_FLAGS) $(addprefix python/tests/,$(PYTHONS_TESTS)) || status=1; done; exit $$status
+
+build/python-%/.ready: pyproject.toml $(LOCK)
+	@if [ -x $(@D)/bin/python ]; then :; \
+	elif python$* -c 'import ensurepip' 2>/dev/null; then python$* -m venv $(@D); \
+	elif [ -n "$(CONDA)" ]; then $(CONDA) create --quiet --yes --prefix $(abspath $(@D)) \
+		--override-channels --channel conda-forge python=$* pip; \
+	else echo "install python$*, or micromamba to get it from conda-forge"; exit 1; fi >&2
+	@$(locked) $(@D)/bin/python -m pip install -qq --no-input --no-compile -e '.[django,http,otel]' $(PYTHONS_TOOLS) >&2
+	@touch $@

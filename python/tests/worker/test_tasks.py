@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import enum
 import importlib
+import inspect
 import pickle
 import subprocess
 import sys
@@ -427,7 +428,7 @@ def test_a_type_of_ones_own(client: Client, worker: Worker) -> None:
 
 def test_a_task_is_its_function() -> None:
     assert anything.__name__ == "anything"
-    assert asyncio.iscoroutinefunction(send_letter.function)
+    assert inspect.iscoroutinefunction(send_letter.function)
     assert task("q")(lambda n: n + 1)(1) == 2
     assert pickle.loads(pickle.dumps(divide)) is divide  # noqa: S301
     assert repr(send_letter) == "<task letter of queue mail>"

@@ -225,6 +225,7 @@ def test_failed_attempts_are_errors_and_all_are_children_of_the_producer(
     failed = found[str(failing), 1]
     assert failed.status.status_code.name == "ERROR"
     [event] = failed.events
+    assert failed.attributes["error.type"] == event.attributes["exception.type"] == "ValueError"
     assert "no funds" in str(event.attributes["exception.message"])  # type: ignore[index]
     assert "Traceback" in str(event.attributes["exception.stacktrace"])  # type: ignore[index]
     assert found[str(failing), 2].status.is_unset
