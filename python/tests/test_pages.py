@@ -210,10 +210,11 @@ def test_the_commands_of_the_guide(empty_dsn: str, tmp_path: Path) -> None:
         client.fail_job(job.id, "no funds", job.lease_token, retryable=False)
     assert "no funds" in bash(export + (blocked + after).replace("retry 17", f"retry {job.id}"))
     (tmp_path / "events.jsonl").write_text('{"order_id": 1}\n{"order_id": 2}\n')
+    (tmp_path / "export.csv").write_text("order_id,step\n9,pay\n")
     bash(f"cd {tmp_path}\n{export}{many}")
     with Client(empty_dsn) as client:
         assert client.get_job(job.id).state == "retry"
-        assert client.queue_stats("orders")[0].total == 3
+        assert client.queue_stats("orders")[0].total == 4
 
 
 def test_the_metrics_of_the_guide(dsn: str) -> None:

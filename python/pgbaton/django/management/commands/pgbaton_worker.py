@@ -40,6 +40,10 @@ SWITCHES = {
 }
 
 
+class _Default(int):
+    """A default that gives way to the settings and the pool size, unlike a typed value."""
+
+
 def _flag(name: str) -> str:
     return f"--{name.replace('_', '-')}"
 
@@ -48,7 +52,7 @@ def _worker_options(options: dict[str, Any]) -> dict[str, Any]:
     return {
         name: timedelta(seconds=options[name]) if name in DURATIONS else options[name]
         for name in (*NUMBERS, *DURATIONS, *SWITCHES, "worker_id", "listen_dsn", "tags")
-        if options[name] is not None
+        if not isinstance(options[name], _Default | None)
     }
 
 
@@ -69,6 +73,7 @@ class Command(BaseCommand):
             parser.add_argument(_flag(name), type=float, metavar="SECONDS", help=text)
         for name, text in SWITCHES.items():
             parser.add_argument(_flag(name), action=BooleanOptionalAction, help=text)
+        parser.set_defaults(capacity=_Default(10), shutdown_timeout=_Default(30))
         parser.add_argument("--reload", action="store_true", help="restart when the code changes")
         parser.add_argument(
             "--burst",
