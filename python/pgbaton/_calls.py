@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from struct import Struct
 from typing import Any
 from weakref import WeakSet
@@ -38,9 +38,12 @@ class JsonbLoader(Loader):
 
     format = Format.BINARY
 
+    @cached_property
+    def _encoding(self) -> str:
+        return self.connection.info.encoding if self.connection else "utf-8"
+
     def load(self, data: Buffer) -> Any:
-        encoding = self.connection.info.encoding if self.connection else "utf-8"
-        return parsed(str(bytes(data)[1:], encoding))  # the first byte is a version
+        return parsed(str(bytes(data)[1:], self._encoding))  # the first byte is a version
 
 
 def parsed(text: str) -> Any:
@@ -55,8 +58,7 @@ class JsonTextLoader(JsonbLoader):
     """Leaves jsonb as the text that the server sent."""
 
     def load(self, data: Buffer) -> JsonText:
-        encoding = self.connection.info.encoding if self.connection else "utf-8"
-        return JsonText(str(bytes(data)[1:], encoding))
+        return JsonText(str(bytes(data)[1:], self._encoding))
 
 
 class JsonListDumper(Dumper):

@@ -60,6 +60,8 @@ class Fetcher:
                 continue
             elif context.slots.is_idle and lifecycle.stopping.is_set():
                 return
+            elif queues and not context.slots.is_idle:
+                await wake.wait()
             elif not await self._rest():
                 await happens(wake, POLL)
 

@@ -47,6 +47,7 @@ class Runner:
         self._loop = asyncio.get_running_loop()
         self._processes: Processes | None = None
         self._ended: deque[Ended] = deque()
+        self._will_announce = False
         self._is_announced = self._is_lingering = False
 
     def start(self, slots: Mapping[Run, Slot]) -> None:
@@ -92,7 +93,8 @@ class Runner:
             outcome = of_error(error)
         if following := end(run, outcome):
             self._app.spawn(self._in_task(following, end))
-        else:  # after the other handlers that are ready
+        elif not self._will_announce:  # after the other handlers that are ready
+            self._will_announce = True
             self._app.loop.call_soon(self._announce)
 
     def _in_thread(self, run: Run | None, end: End) -> Callable[[], None]:
@@ -145,6 +147,7 @@ class Runner:
         self._ended.extend(ended)
 
     def _announce(self) -> None:
+        self._will_announce = False
         if self._ended and not self._is_announced:
             self._is_announced = True
             post(self._loop, self.collect)
