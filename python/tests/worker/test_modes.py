@@ -102,6 +102,14 @@ def refused_retry(script):
     script.job("flaky", "failed", singleton_key="a")
 
 
+def saga(script):
+    script.client.create_queue("q")
+    steps = [script.job("fail", "failed")]
+    for _ in range(8):
+        steps.append(script.job("ok", "unscheduled", 0, after=steps[-1:], on_failed="cancel"))
+    script.job("ok", "completed", queue="any type", after=steps, on_failed="run")
+
+
 def rate_limit(script):
     script.client.create_queue("q")
     script.client.set_queue_limits("q", rate_count=2, rate_interval=HOUR)
@@ -126,6 +134,7 @@ def pause_and_expired_lease(script):
         priorities_delays_and_filters,
         attempts_changed_meanwhile,
         refused_retry,
+        saga,
         rate_limit,
         pause_and_expired_lease,
     ],
