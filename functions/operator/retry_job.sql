@@ -51,6 +51,9 @@ begin
             message = format('another job of the key of job %s has come to stand where it would be retried', job_id),
             hint = 'Let that job end first.';
     end if;
+    if v_span.state = 'waiting' then
+        perform pgbaton._yield_to_retried(v_span.queue_id, v_span.singleton_key);
+    end if;
     if v_span.ready and exists (select from pgbaton.sleeper as s where s.id >= v_sleepers_from) then
         perform pgbaton._wake(array[v_span.lane_id]);
     end if;

@@ -352,6 +352,10 @@ class Model:
         else:
             job.state = "waiting"
             job.place = job.place if job.queue in FIFO else self.draw()
+            for holder in self.of_key(job.queue, job.key) if job.queue in FIFO else ():
+                if holder.holds and holder.after and holder.place > job.place:
+                    holder.state = "waiting"
+                    self.let_go(holder)
 
     def startable(self, jobs: list[Job]) -> int:
         """How many of these ready jobs the limits of their queues let start."""

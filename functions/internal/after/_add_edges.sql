@@ -10,6 +10,9 @@ declare
     v_queue_ids integer[];
     v_parent_ids bigint[];
 begin
+    -- Ids rise within a call.
+    perform pgbaton._refuse_cycle(child_id, p.id) from unnest(parent_ids) as p (id)
+    where p.id = child_id or p.id > child_id and p.id = any (own_ids);
     -- Not undone by a rollback, so it is drawn once; who does so at the same time does no harm.
     if pg_sequence_last_value('pgbaton.edge_seq') is null then
         perform nextval('pgbaton.edge_seq');

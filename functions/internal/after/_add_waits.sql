@@ -12,6 +12,9 @@ begin
         return;
     end if;
     perform pgbaton._require_parents_of(waits, row_nos, child_ids);
+    perform pgbaton._refuse_cycle(u.child_id, p.id::bigint)
+    from unnest(child_ids, waits) as u (child_id, wait), jsonb_array_elements_text(u.wait -> 'after') as p (id)
+    where p.id::bigint >= u.child_id and (p.id::bigint in (select unnest(child_ids))) is true;
     -- As in _add_edges.
     if pg_sequence_last_value('pgbaton.edge_seq') is null then
         perform nextval('pgbaton.edge_seq');

@@ -20,6 +20,15 @@ begin
             format('Job %s waited for jobs, which have ended: the next claim lets it go on.', job_id)
         end;
     end if;
+    if pgbaton._granted_ids(array[v_parent.parent_id], 'operate')
+        || pgbaton._granted_ids(array[v_parent.parent_id], 'monitor') = '{}'
+    then
+        return format(
+            'Job %1$s waits for job %2$s, which is in none of your queues. pgbaton.stop_waiting(%3$L, %1$s) lets it '
+            'run regardless.',
+            job_id, v_parent.parent_id, (select q.name from pgbaton.queue as q where q.id = v_parent.queue_id)
+        );
+    end if;
     return format('Job %s waits for job %s, which %s%s.%s',
         job_id, v_parent.parent_id, case
             when pgbaton._state_of(v_parent.parent_id) is null then 'is gone and will not complete'

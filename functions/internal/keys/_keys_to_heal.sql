@@ -35,6 +35,7 @@ begin
             select from only pgbaton.span as s
             where s.queue_id = w.queue_id and s.singleton_key = w.singleton_key
                 and s.slot is not null and s.held_key is not null
+                and case when s.run_at = 'infinity' then not pgbaton._blocks_retried(s) else true end
             offset 0
         ) and not pgbaton._is_full(w.queue_id, w.singleton_key) and not exists (
             select from pgbaton.baton_release as r
@@ -65,5 +66,5 @@ begin
 end;
 $$;
 comment on function pgbaton._keys_to_heal(integer) is
-'Finds keys that have waiting jobs, no holder and no baton_release row, which should not be: the id of the queue, a
-space, the key. Looks at max_keys keys a call, in turn.';
+'Finds keys that have waiting jobs, no baton_release row, and no holder or one that _blocks_retried. Names each as the
+id of its queue, a space and the key. Checks max_keys keys a call, in turn.';

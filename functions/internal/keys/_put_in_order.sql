@@ -26,7 +26,7 @@ begin
                 inner join pgbaton.job as j on j.id = w.lo and j.day = w.day
                 where w.queue_id = queue.id and w.singleton_key is not null
                 -- Who runs holds the key; then the order of enqueue.
-                order by w.state not in ('active', 'cancelling'), j.created_at, w.lo
+                order by w.state not in ('active', 'cancelling'), coalesce(j.waits_since, j.created_at), w.lo
                 offset 0
             ) as i
             offset 0

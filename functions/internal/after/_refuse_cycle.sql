@@ -1,0 +1,13 @@
+create or replace function pgbaton._refuse_cycle(child_id bigint, parent_id bigint)
+returns void
+language plpgsql volatile
+as $$
+begin
+    raise exception using
+        errcode = 'PB002',
+        message = format('job %s, named by after, does not exist before job %s', parent_id, child_id),
+        hint = 'A job can wait only for earlier jobs. Use after_ordinals for jobs of the same call.';
+end;
+$$;
+comment on function pgbaton._refuse_cycle(bigint, bigint) is
+'Raises PB002 for a job that names itself or a later job of its call, which could form a dependency cycle.';
