@@ -70,6 +70,7 @@ RUN_BY = {
     ("docs/limits.md", "python"): "test_limits_page.py",
     ("docs/limits.md", "sh"): "cli/test_limit_commands.py",
     ("docs/limits.md", "sql"): "test_limits_page.py",
+    ("docs/key-batches.md", "sql"): "races/test_key_batches.py",
     ("docs/workflows.md", "python"): "test_workflows.py",
     ("docs/workflows.md", "sql"): "test_workflows.py",
     ("docs/worker.md", "python"): "worker/test_worker_docs.py",

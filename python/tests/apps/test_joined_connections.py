@@ -23,6 +23,7 @@ from pgbaton import (
     Client,
     DuplicateJob,
     IncompatibleServer,
+    JobReport,
     KeyRequired,
     UnknownQueue,
     UnreadableJson,
@@ -496,3 +497,19 @@ def test_tasks_of_pgbaton_join_each_of_them(dsn: str, admin: Client) -> None:
         send.enqueue(session)
         session.commit()
     assert [job.job_type for job in admin.claim_job_batch("w", ["q"])] == ["send"] * 3
+
+
+@every_way
+def test_calls_with_mixed_rows(over, dsn, admin):
+    ids = admin.enqueue_batch("fifo", [1, 2, 3], ["k"] * 3)
+
+    async def work(client):
+        [job] = (await client.complete_and_claim([], None, "w")).jobs
+        report = JobReport(job.id, job.lease_token, result=AWKWARD)
+        answer = await client.report_and_claim([report], "w", key_batch_size=5)
+        assert [one.state for one in answer.reported] == ["completed"]
+        assert [[job.id for job in batch] for batch in answer.key_batches] == [ids[1:]]
+        assert answer.wait > timedelta(0)
+
+    asyncio.run(over(dsn, work, "commit"))
+    assert admin.get_job(ids[0]).result == AWKWARD
