@@ -23,6 +23,7 @@ declare
     v_filter constant record := pgbaton._subscribe(subscriptions);
     v_limited_ids integer[];
     v_report record;
+    v_row record;
     v_claim record;
     v_returned bigint;
 begin
@@ -56,8 +57,12 @@ begin
         end if;
         v_report := pgbaton._report(outcomes, v_limited_ids is null);
         kind := 'reported';
-        for id, verdict, state in select unnest(v_report.job_ids), unnest(v_report.verdicts), unnest(v_report.states)
+        for v_row in
+            select * from unnest(v_report.job_ids, v_report.verdicts, v_report.states) as r (id, verdict, state)
         loop
+            id := v_row.id;
+            verdict := v_row.verdict;
+            state := v_row.state;
             return next;
         end loop;
     end if;
