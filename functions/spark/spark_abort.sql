@@ -1,4 +1,4 @@
-create or replace function pgbaton.spark_abort(run_id text)
+create or replace function pgbaton.spark_abort(run_id text, queue text default null, write_id uuid default null)
 returns bigint
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
@@ -17,6 +17,8 @@ begin
         with doomed as materialized (
             select c.attempt, c.chunk_no from pgbaton.spark_chunk as c
             where c.run_id = spark_abort.run_id and c.queue in (select pgbaton.granted_queues('enqueue'))
+                and (spark_abort.queue is null or c.queue = spark_abort.queue)
+                and (spark_abort.write_id is null or c.write_id = spark_abort.write_id)
             order by c.attempt, c.chunk_no
             for update
         )
@@ -30,7 +32,7 @@ begin
     return v_rows;
 end;
 $$;
-comment on function pgbaton.spark_abort(text) is
+comment on function pgbaton.spark_abort(text, text, uuid) is
 'Drops the rows of a run that are staged, and returns how many there were; jobs stay. Another commit of the run that is
-under way fails with PB003.
+under way fails with PB003. queue, write_id: only the rows of this queue or write.
 Raises 22004 or 22023.';

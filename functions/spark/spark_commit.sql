@@ -1,5 +1,6 @@
 create or replace function pgbaton.spark_commit(
-    run_id text, attempts uuid[], expected bigint, origin text default null
+    run_id text, attempts uuid[], expected bigint, origin text default null, queue text default null,
+    compare_rows boolean default false, write_id uuid default null
 )
 returns table (inserted bigint, deduped bigint, already bigint)
 language plpgsql volatile security definer
@@ -17,6 +18,10 @@ declare
     v_data text;
     v_format_1_jobs bigint;
     v_name text;
+    v_fingerprint text;
+    v_queue_ids integer[];  -- that this commit is about; null if unknown
+    v_done pgbaton.enqueue_ledger;
+    v_is_replay boolean := false;
     v_queue pgbaton.queue;
     v_names text[];
     v_are_new boolean[];  -- of each of them whether all its rows are
@@ -25,7 +30,9 @@ declare
     v_staged bigint;  -- and of the rows
 begin
     perform pgbaton._check_run_id(run_id), pgbaton._check_flat('attempts', array_ndims(attempts));
-    if num_nulls(attempts, expected) > 0 or array_position(attempts, null) is not null then
+    if write_id is not null and num_nonnulls(attempts, expected) = 0 then
+        select c.attempts, c.jobs into attempts, expected from pgbaton._choose_chunks(run_id, write_id, v_allowed) as c;
+    elsif num_nulls(attempts, expected) > 0 or array_position(attempts, null) is not null then
         raise exception using
             errcode = 'null_value_not_allowed',
             message = 'attempts, an entry of it, or expected is null',
@@ -38,60 +45,86 @@ begin
             message = format('role %s may not enqueue all that these attempts staged', pgbaton._actor()),
             hint = 'Pass attempts whose rows go into queues of yours.';
     end if;
+    if write_id is not null then
+        perform pgbaton._check_key_parts(run_id, attempts);
+    end if;
     select
-        coalesce(sum(c.jobs), 0),
+        array_agg(distinct c.queue_id), coalesce(sum(c.jobs), 0),
         concat_ws(' ', string_agg(distinct c.queue, ' ' order by c.queue), coalesce(sum(c.jobs), 0), sum(c.digest))
-    into v_rows, v_data
+    into v_queue_ids, v_rows, v_data
     from pgbaton.spark_chunk as c where c.attempt = any (attempts);
+    if queue is not null then
+        v_queue := pgbaton._require_queue(queue);
+        perform pgbaton._require_action(v_queue, 'enqueue');
+        v_queue_ids := v_queue_ids || v_queue.id;
+    end if;
+    v_data := case when v_rows = expected then v_data end;
 
-    perform pgbaton._begin_run(run_id, 0, coalesce(origin, case when v_rows = expected then v_data end));
+    -- Runs that version 0.1 committed have one fingerprint for all their queues.
+    perform pgbaton._begin_run(run_id, 0, case when exists (
+        select from pgbaton.enqueue_ledger as l
+        where l.run_id = spark_commit.run_id and l.fingerprint is null
+            and (v_queue_ids is null or l.queue_id = any (v_queue_ids || 0))
+    ) then coalesce(origin, v_data) end);
     select l.jobs into v_format_1_jobs from pgbaton.enqueue_ledger as l
     where l.run_id = spark_commit.run_id and l.queue_id = 0 and l.part = 0;
     inserted := 0;
     already := 0;
     v_rows := 0;
-    for v_name in
-        select d.queue from (
-            select distinct c.queue from pgbaton.spark_chunk as c where c.attempt = any (attempts)
+    for v_name, v_fingerprint in
+        select d.queue, d.fingerprint from (
+            select c.queue, case when v_data is not null then sum(c.jobs) || ' ' || sum(c.digest) end as fingerprint
+            from pgbaton.spark_chunk as c where c.attempt = any (attempts)
+            group by c.queue
         ) as d
         left join pgbaton.queue as q on q.name = d.queue
         order by q.id
     loop
         v_queue := pgbaton._enter_queue(v_name);
         -- Waits for another commit of the run.
-        insert into pgbaton.enqueue_ledger (run_id, queue_id, part, xid, noted_at, jobs, duplicates, queue_ids)
-        select run_id, v_queue.id, 0, pg_current_xact_id(), pgbaton._now(), 0, 0, coalesce(v_allowed, '{}')
+        insert into pgbaton.enqueue_ledger (
+            run_id, queue_id, part, xid, noted_at, jobs, duplicates, queue_ids, fingerprint, origin
+        )
+        select
+            run_id, v_queue.id, 0, pg_current_xact_id(), pgbaton._now(), 0, 0, coalesce(v_allowed, '{}'),
+            v_fingerprint, origin
         where v_format_1_jobs is null
         on conflict on constraint enqueue_ledger_pkey do nothing;
         if found then
             v_names := v_names || v_name;
             v_are_new := v_are_new || pgbaton._enter_chunks(v_queue, attempts);
         else
+            select l.* into v_done from pgbaton.enqueue_ledger as l
+            where l.run_id = spark_commit.run_id and l.queue_id = v_queue.id and l.part = 0;
+            perform pgbaton._check_replay(v_done, v_fingerprint, origin, compare_rows);
+            v_is_replay := true;
             for v_chunk in
                 delete from pgbaton.spark_chunk as c where c.attempt = any (attempts) and c.queue = v_name returning c.*
             loop
                 perform pgbaton._drop_stored(v_chunk.day, v_chunk.los, v_chunk.his);
                 v_rows := v_rows + v_chunk.jobs;
             end loop;
-            already := coalesce(v_format_1_jobs, already + (
-                select l.jobs from pgbaton.enqueue_ledger as l
-                where l.run_id = spark_commit.run_id and l.queue_id = v_queue.id and l.part = 0
-            ));
+            already := coalesce(v_format_1_jobs, already + v_done.jobs);
         end if;
     end loop;
-    if v_names is null and already = 0 then
-        -- Nothing is staged any more when this very commit was done before.
-        already := (
-            select coalesce(sum(l.jobs), 0) from pgbaton.enqueue_ledger as l
+    if v_names is null and not v_is_replay then
+        -- Nothing is staged: the run is empty, or this very commit was done before.
+        for v_done in
+            select l.* from pgbaton.enqueue_ledger as l
             where l.run_id = spark_commit.run_id and l.part = 0 and l.queue_ids = coalesce(v_allowed, '{}')
-        );
+                and (v_queue_ids is null or l.queue_id = any (v_queue_ids || 0))
+        loop
+            perform pgbaton._check_replay(v_done, case when expected = 0 then '0 0' end, origin, compare_rows);
+            v_is_replay := true;
+            already := already + v_done.jobs;
+        end loop;
     end if;
-    if v_names is null and already > 0 then
-        deduped := 0;
+    deduped := 0;
+    if v_names is null and v_is_replay then
+        perform pgbaton.spark_abort(run_id, queue, write_id) where write_id is not null and expected <> 0;
         return next;
         return;
     end if;
-    deduped := 0;
     -- Before they are read, since who drops one drops its rows in pgbaton.job; in the order of spark_abort. Not before
     -- all else is waited for: an abort goes first as long as nothing was done.
     perform from pgbaton.spark_chunk as c where c.attempt = any (attempts)
@@ -114,23 +147,30 @@ begin
         v_rows := v_rows + v_staged;
     end loop;
     -- Not before: while this waited for a lock, they may have been dropped.
-    if v_rows <> expected then
+    if v_rows is distinct from expected then
         raise exception using
             errcode = 'PB003',
-            message = format('run "%s" has %s staged rows instead of %s', run_id, v_rows, expected),
+            message = case
+                when expected is null then format('the staged rows of run "%s" are gone', run_id)
+                else format('run "%s" has %s staged rows instead of %s', run_id, v_rows, expected)
+            end,
             hint = 'The server was restarted meanwhile, or the run was aborted: run it again.';
     end if;
     delete from pgbaton.spark_chunk as c where c.attempt = any (attempts);
+    -- An empty write has no ledger entry: it keeps its opening chunk, so that its commit can be repeated.
+    perform pgbaton.spark_abort(run_id, queue, write_id) where write_id is not null and expected <> 0;
     return next;
 end;
 $$;
-comment on function pgbaton.spark_commit(text, uuid[], bigint, text) is
+comment on function pgbaton.spark_commit(text, uuid[], bigint, text, text, boolean, uuid) is
 'Makes jobs of the rows that these attempts staged, all at once and once: if the run was enqueued into a queue before,
 nothing more is added there. Returns how many jobs were added, how many rows had a dedup_id that was known, and how
 many jobs the run became when it was enqueued before.
-attempts: one for each partition, in any order. expected: how many rows they staged together. The same run_id with
-other keys and payloads, or another queue, is an error. With origin, the name of what the rows come from, only another
-origin is an error, and the rows may differ. Jobs of one key stand in the order of order_nos, then of part and
-chunk_no.
-Raises PB002 (a job that a row waits for is gone meanwhile), PB003 (staged rows are gone), PB013 (the run was begun
-with other data or in partitions), 22004, 22023 and what enqueue_batch raises.';
+attempts: one for each partition, in any order. expected: how many rows they staged together. Each queue has its own
+runs; the same run_id with other keys and payloads is an error. With origin, the name of what the rows come from,
+another origin is an error, and the rows may differ unless compare_rows is true. queue: the queue of the run, for when
+nothing is staged. Jobs of one key stand in the order of order_nos, then of part and chunk_no.
+With write_id, each key must be in one part. If attempts and expected are null, the chunks that this write sent to the
+view spark_inbox are committed, each once. Whatever else the write staged is dropped.
+Raises PB002 (a job that a row waits for is gone meanwhile), PB003 (staged rows are gone or inconsistent), PB013 (the
+run was begun with other data or in partitions), 22004, 22023 and what enqueue_batch raises.';

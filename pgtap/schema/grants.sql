@@ -42,6 +42,7 @@ insert into call values
 ('version', 'none', null, null), ('two_phase_backoff', 'none', null, null), ('granted_queues', 'none', null, null), ('health', 'none', null, null),
 ('create_queue', 'none', null, null), ('create_fifo_queue', 'none', null, null), ('run_maintenance', 'none', null, null),
 ('enqueue_inbox_rows', 'none', null, null), ('note_enqueue_counts', 'none', null, null), ('spark_gc', 'none', null, null),
+('spark_inbox_row', 'none', null, null),
 -- enqueue
 ('enqueue_job', 'enqueue', $$pgbaton.enqueue_job('theirs')$$, 'PB009'),
 ('enqueue_job', 'enqueue', $$pgbaton.enqueue_job('mine', after => array[<active>])$$, 'PB002'),
@@ -250,7 +251,7 @@ select is_empty(
     'every public function is known here: say which action a new one needs, and what it gives who has not got it'
 );
 select is_empty(
-    $$select c.relname from pg_class as c where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'v' and c.relname <> 'enqueue_inbox'
+    $$select c.relname from pg_class as c where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'v' and c.relname not in ('enqueue_inbox', 'spark_inbox')
       and c.relacl is not null except select name from call$$,
     'and every view'
 );

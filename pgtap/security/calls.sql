@@ -11,7 +11,7 @@ from (
     ('producer', '{
         enqueue_job,enqueue_jobs,enqueue_batch,publish,subscribe,unsubscribe,list_subscriptions,job_id_of,two_phase_backoff,
         requires_key,enqueue_inbox_rows,note_enqueue_counts,spark_begin,spark_stage,spark_commit,spark_abort,spark_gc,
-        spark_run,spark_unended,spark_ranges,spark_outcomes,spark_report,declare_schedule
+        spark_run,spark_unended,spark_ranges,spark_outcomes,spark_report,declare_schedule,spark_inbox_row
     }'),
     ('worker', '{
         claim_job_batch,claimed_jobs,wait_for_jobs,start_jobs,report_progress,extend_leases,complete_job,complete_jobs,complete_claim,

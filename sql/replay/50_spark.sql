@@ -1,4 +1,4 @@
--- locks: enqueue_inbox, inbox_row, enqueue_ledger
+-- locks: enqueue_inbox, inbox_row, enqueue_ledger, spark_inbox
 -- Nothing can be read here, and Spark's overwrite fails on a view instead of losing jobs.
 create or replace view pgbaton.enqueue_inbox as
 select
@@ -41,3 +41,32 @@ create constraint trigger note_enqueue_counts
 after insert on pgbaton.enqueue_ledger
 deferrable initially deferred
 for each row when (new.jobs is null) execute function pgbaton.note_enqueue_counts();
+
+create or replace view pgbaton.spark_inbox as
+select
+    null::text as run_id,
+    null::text as write_id,
+    null::text as queue,
+    null::integer as part,
+    null::integer as first_row,
+    null::bytea as packed_payload,
+    null::bytea as packed_singleton_key,
+    null::bytea as packed_priority,
+    null::bytea as packed_job_type,
+    null::bytea as packed_tags,
+    null::bytea as packed_run_at,
+    null::bytea as packed_dedup_id,
+    null::bytea as packed_after,
+    null::bytea as packed_on_failed
+where false;
+comment on view pgbaton.spark_inbox is
+'spark_stage for clients that can only insert, such as the JDBC writer of Spark: each row is a chunk of jobs. The view
+is always empty. The write begins with an empty spark_stage of part -1 and ends with spark_commit, both with write_id.
+first_row: the number of the chunk''s first job in its part, from 1. A chunk may be sent more than once.
+The packed columns hold the UTF-8 text of each job''s value, with byte 1 as an escape: followed by "," it ends a value,
+by "n" it is null, and by "e" it is byte 1 itself. run_at is in microseconds since 1970; tags and after are array
+literals. Only packed_payload is required.';
+
+create or replace trigger spark_inbox_row
+instead of insert on pgbaton.spark_inbox
+for each row execute function pgbaton.spark_inbox_row();

@@ -65,6 +65,8 @@ create table pgbaton.enqueue_ledger (
     jobs bigint,
     duplicates bigint,
     queue_ids integer[] not null,
+    fingerprint text,
+    origin text,
     constraint enqueue_ledger_pkey primary key (run_id, queue_id, part)
 );
 comment on table pgbaton.enqueue_ledger is
@@ -79,6 +81,9 @@ comment on column pgbaton.enqueue_ledger.noted_at is 'When, at its end.';
 comment on column pgbaton.enqueue_ledger.jobs is 'How many jobs it became; null only until its commit.';
 comment on column pgbaton.enqueue_ledger.duplicates is 'How many rows had a dedup_id that was known.';
 comment on column pgbaton.enqueue_ledger.queue_ids is 'As in enqueue_run: whose run it was.';
+comment on column pgbaton.enqueue_ledger.fingerprint is
+'Count and digest of the rows that spark_commit added to this queue. If null, the fingerprint in enqueue_run applies.';
+comment on column pgbaton.enqueue_ledger.origin is 'As passed to spark_commit.';
 
 create table pgbaton.enqueue_range (
     run_id text not null,
@@ -162,6 +167,7 @@ create unlogged table pgbaton.spark_chunk (
     dedup_ids text[],
     order_nos bigint[],
     waits jsonb[],
+    write_id uuid,
     constraint spark_chunk_pkey primary key (attempt, chunk_no)
 );
 -- Written once and read once: compression would cost more than it saves.
@@ -209,3 +215,4 @@ comment on column pgbaton.spark_chunk.run_ats is 'Instants before which the jobs
 comment on column pgbaton.spark_chunk.dedup_ids is 'Producer''s ids; null is none.';
 comment on column pgbaton.spark_chunk.order_nos is 'Order among all rows of the run; null is none.';
 comment on column pgbaton.spark_chunk.waits is 'What each waits for, as _waits_of_rows has it; null is none.';
+comment on column pgbaton.spark_chunk.write_id is 'The execution of the run that staged it, if the caller gave one.';

@@ -4,7 +4,7 @@ do $$
 declare
     v_by_folder constant jsonb := '@grants@';
     v_other constant jsonb := '{
-        "pgbaton_producer": ["version", "enqueue_inbox"],
+        "pgbaton_producer": ["version", "enqueue_inbox", "spark_inbox"],
         "pgbaton_worker": ["version", "recover_stale_jobs"],
         "pgbaton_monitor": ["live_jobs", "finished_jobs", "jobs", "long_blocked_keys"],
         "pgbaton_operator": ["version"]
@@ -27,7 +27,7 @@ begin
                 where p.pronamespace = 'pgbaton'::regnamespace and p.prorettype <> 'trigger'::regtype
                 union all
                 select c.oid, c.relname, c.relowner,
-                    format('select%s on %s', case c.relname when 'enqueue_inbox' then ', insert' end, c.oid::regclass)
+                    format('select%s on %s', case when c.relname ~ '_inbox$' then ', insert' end, c.oid::regclass)
                 from pg_class as c
                 where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'v'
                 union all

@@ -10,7 +10,8 @@ begin
         return query
         select c.* from pgbaton.spark_chunk as c
         where c.queue = queue.name and c.attempt = any (attempts)
-        order by c.part, c.attempt, c.chunk_no;
+        -- spark_inbox gives each chunk of a write its own attempt.
+        order by c.part, coalesce(c.write_id, c.attempt), c.chunk_no;
         return;
     end if;
     return query
@@ -20,7 +21,7 @@ begin
         array_agg(r.payload order by r.n), array_agg(r.singleton_key order by r.n),
         array_agg(r.priority order by r.n), array_agg(r.job_type order by r.n), array_agg(r.tags order by r.n),
         array_agg(r.run_at order by r.n), array_agg(r.dedup_id order by r.n), null::bigint[],
-        case when count(r.wait) > 0 then array_agg(r.wait order by r.n) end
+        case when count(r.wait) > 0 then array_agg(r.wait order by r.n) end, null::uuid
     from (
         select
             c.attempt, c.staged_at, c.run_id, u.*,

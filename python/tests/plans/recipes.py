@@ -370,6 +370,7 @@ NOT_CONCERNED = {
     "two_phase_backoff": "it reads nothing",
     "enqueue_inbox_rows": "a trigger: the view enqueue_inbox calls it",
     "requires_key": "a trigger or a look at one row",
+    "spark_inbox_row": "a trigger: it runs the statements of spark_stage",
     "note_enqueue_counts": "a trigger of one row by its key",
 }
 VIEWS = {

@@ -255,6 +255,7 @@ def queries() -> list[Call]:
         "jobs": ["true", "(payload ->> 'x')::date is null", "queue::date is null"],
         "long_blocked_keys": ["true", "singleton_key::date is null"],
         "enqueue_inbox": ["true"],
+        "spark_inbox": ["true"],
     }
     return [
         (f"select * from pgbaton.{view} where {condition}", {})  # noqa: S608

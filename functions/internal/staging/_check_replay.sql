@@ -1,0 +1,27 @@
+create or replace function pgbaton._check_replay(
+    done pgbaton.enqueue_ledger, fingerprint text, origin text, compare_rows boolean
+)
+returns void
+language plpgsql volatile
+as $$
+begin
+    if done.fingerprint is null then
+        return;  -- compared by _begin_run
+    elsif done.origin is distinct from origin or (origin is null and done.fingerprint <> fingerprint) then
+        raise exception using
+            errcode = 'PB013',
+            message = format('run "%s" was begun with other data', done.run_id),
+            hint = 'Other data, or another list of databases, needs another run_id. A stream that starts over with a '
+                'new checkpoint needs another stream_id.';
+    elsif compare_rows and done.fingerprint <> fingerprint then
+        raise exception using
+            errcode = 'PB013',
+            message = format('run "%s" was replayed with different rows', done.run_id),
+            hint = 'New rows need another run_id, or another stream_id if offsets were reset. If a stream''s rows '
+                'differ only because it is not deterministic, set on_changed_batch to skip.';
+    end if;
+end;
+$$;
+comment on function pgbaton._check_replay(pgbaton.enqueue_ledger, text, text, boolean) is
+'Raises PB013 if a run that is committed to a queue comes again from another origin or, where rows are compared, with
+other rows. A null fingerprint is not compared.';

@@ -1,0 +1,25 @@
+create or replace function pgbaton._unpack_chunk(queue pgbaton.queue, run_id text, packed bytea[])
+returns pgbaton.spark_chunk
+language plpgsql volatile
+as $$
+declare
+    v_chunk pgbaton.spark_chunk;
+begin
+    v_chunk.run_id := run_id;
+    v_chunk.payloads := pgbaton._unpack(packed[1])::jsonb[];
+    v_chunk.singleton_keys := pgbaton._unpack(packed[2]);
+    v_chunk.priorities := pgbaton._unpack(packed[3])::integer[];
+    v_chunk.job_types := pgbaton._unpack(packed[4]);
+    v_chunk.tags := pgbaton._unpack(packed[5]);
+    -- Parsed as an interval: multiplying one would round through double precision.
+    select array_agg(timestamptz 'epoch' + (u.micros || ' microseconds')::interval order by u.ordinal)
+    into v_chunk.run_ats
+    from unnest(pgbaton._unpack(packed[6])::bigint[]) with ordinality as u (micros, ordinal);
+    v_chunk.dedup_ids := pgbaton._unpack(packed[7]);
+    v_chunk.waits := pgbaton._check_chunk(queue, v_chunk, pgbaton._unpack(packed[8]), pgbaton._unpack(packed[9]));
+    return v_chunk;
+end;
+$$;
+comment on function pgbaton._unpack_chunk(pgbaton.queue, text, bytea[]) is
+'A validated chunk from the packed columns of spark_inbox, in the order of the view. Raises what _unpack and
+_check_chunk raise.';
