@@ -29,6 +29,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DELETE_ON_ERROR:
 .NOTPARALLEL:
 .PHONY: help build install lint fmt sync test test-sql test-majors test-python test-slow test-spark \
+	test-spark-oldest test-spark-versions \
 	proof prove coverage check check-rest \
 	demo demo-smoke example-webhooks db bench bench-peers bench-spark dist dist-release docs freeze tools profiler clean
 
@@ -89,6 +90,20 @@ test-spark: $(VENV)/.dev $(VENV)/.demo $(if $(findstring not proof,$(SPARK_TESTS
 	@$(call timed,test-spark,$(PYTEST) python/tests/spark -m "$(SPARK_TESTS)" \
 		-n $(SPARK_PROCESSES) $(if $(findstring not proof,$(SPARK_TESTS)),$(SAMPLE)) --junitxml=build/junit-spark.xml)
 
+OLDER_PYSPARKS := 3.5.10 4.0.5 4.1.4
+# These versions use deprecated modules, and leave the sockets of collect() to the garbage collector.
+OLDER_WARNINGS := -W ignore::DeprecationWarning -W ignore::ResourceWarning
+# Runs the short suite and the tests of $(2) with PySpark $(1) ahead of the installed one.
+on_pyspark = PYTHONPATH=$(CURDIR)/$(VENV)/pyspark-$(1) $(PYTEST) python/tests/spark/test_versions.py $(2) \
+	$(OLDER_WARNINGS) --junitxml=build/junit-spark-$(1).xml
+EXECUTOR_KILLS := python/tests/spark/test_exactly_once.py -k "test_versions or executor_killed"
+
+test-spark-oldest: $(VENV)/.dev $(VENV)/.demo $(VENV)/pyspark-$(firstword $(OLDER_PYSPARKS)) ## the short Spark suite on PySpark 3.5
+	@$(call timed,test-spark-oldest,$(call on_pyspark,$(firstword $(OLDER_PYSPARKS))))
+
+test-spark-versions: $(VENV)/.dev $(VENV)/.demo $(OLDER_PYSPARKS:%=$(VENV)/pyspark-%) ## the same, with executor kills, on four versions
+	$(foreach version,$(OLDER_PYSPARKS) installed,$(call on_pyspark,$(version),$(EXECUTOR_KILLS)) &&) true
+
 proof: ## run every test but Spark's, and coverage, and sum it up (about two hours)
 	@$(call timed,proof,$(MAKE) --no-print-directory profiler test-sql prove coverage test-majors \
 		SAMPLE= && $(PY) python/tests/proof.py)
@@ -101,8 +116,8 @@ prove: $(VENV)/.dev build tools build/node build/axe
 check: ## everything CI runs; a test that cannot run here fails
 	@$(call timed,check,$(MAKE) --no-print-directory profiler test check-rest TEST_FLAGS=--no-skips)
 
-check-rest: ## what CI runs after `make test`: lint test-slow test-spark (sampled) demo-smoke
-	@$(MAKE) --no-print-directory --keep-going lint test-slow test-spark demo-smoke \
+check-rest: ## what CI runs after `make test`: lint test-slow test-spark (sampled) test-spark-oldest demo-smoke
+	@$(MAKE) --no-print-directory --keep-going lint test-slow test-spark test-spark-oldest demo-smoke \
 		SPARK_TESTS="spark and not proof" TEST_FLAGS=--no-skips
 
 demo: $(VENV)/.demo ## push 336,776 flights through Spark and the queue, in order per aircraft

@@ -74,6 +74,13 @@ $(VENV)/spark.jsa: $(VENV)/.dev $(VENV)/.demo python/tests/spark/class_archive.p
 	@echo "once: an archive of Spark's classes, so that the JVMs of the tests start faster"
 	@$(PY) python/tests/spark/class_archive.py $(abspath $@)
 
+# Older versions of PySpark, outside the lock; each uses the other packages of the environment.
+$(VENV)/pyspark-%: | $(PY)
+	@rm -rf $@.partial
+	@PIP_DISABLE_PIP_VERSION_CHECK=1 $(PY) -m pip install -qq --no-input --no-deps --no-compile \
+		--target $@.partial pyspark==$* >&2
+	@mv $@.partial $@
+
 build/postgresql-%: | $(VENV)/.embedded
 	@$(programs) $(@F) $@
 

@@ -1,6 +1,6 @@
 """Measures what Spark writes and reads, each beside what plain JDBC does, and prints a table.
 
-Every figure is the best of several repetitions on a server of its own that is durable; the ways
+Every figure is the median of several repetitions on a server of its own that is durable; the ways
 take turns, so that what else the machine does falls on all of them.
 """
 
@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from statistics import median
 
 import psycopg
 from psycopg.conninfo import make_conninfo
@@ -34,21 +35,22 @@ SETTINGS = {
 }
 PARTITIONS = 8
 KEYS = 10_000
-GOAL_PER_SECOND = 80_000
 
 
 @dataclass(frozen=True)
 class Way:
-    """One way to write or read, and the least it may do of what its baseline does."""
+    """One way to write or read."""
 
     name: str
     run: Callable[[DataFrame, str], None]
-    goal: float | None = None
-    is_reading: bool = False
 
 
 def to_plain(df: DataFrame, dsn: str) -> None:
     write_jdbc(df, dsn, "public.plain")
+
+
+def to_indexed(df: DataFrame, dsn: str) -> None:
+    write_jdbc(df, dsn, "public.indexed")
 
 
 def to_inbox(df: DataFrame, dsn: str) -> None:
@@ -94,16 +96,17 @@ def read_finished(df: DataFrame, dsn: str) -> None:
 
 WRITING = [
     Way("plain `df.write.jdbc`, no index", to_plain),
-    Way("view `enqueue_inbox` over JDBC", to_inbox, 0.7),
-    Way("data source", to_data_source, 0.6),
+    Way("plain `df.write.jdbc`, primary key", to_indexed),
+    Way("view `enqueue_inbox` over JDBC", to_inbox),
+    Way("data source", to_data_source),
     Way('`enqueue`, "jdbc"', without_order("jdbc")),
     Way('`enqueue`, "datasource"', without_order("datasource")),
-    Way('`enqueue` in order per key, "jdbc"', in_order("jdbc"), 0.4),
-    Way('`enqueue` in order per key, "datasource"', in_order("datasource"), 0.4),
+    Way('`enqueue` in order per key, "jdbc"', in_order("jdbc")),
+    Way('`enqueue` in order per key, "datasource"', in_order("datasource")),
 ]
 READING = [
-    Way("`spark.read.jdbc` of a flat table", read_flat, is_reading=True),
-    Way("`read_history`", read_finished, 0.8, is_reading=True),
+    Way("`spark.read.jdbc` of a flat table", read_flat),
+    Way("`read_history`", read_finished),
 ]
 
 
@@ -137,6 +140,7 @@ def fresh_database(server: Server) -> str:
             "create table public.plain (queue text, payload jsonb, priority integer,"
             " singleton_key text, job_type text, tags text[], run_at timestamptz)"
         )
+        conn.execute("create table public.indexed (id bigserial primary key, like public.plain)")
     return dsn
 
 
@@ -155,8 +159,8 @@ def fill_history(df: DataFrame, dsn: str) -> None:
 
 
 def measure(rows: int, repetitions: int) -> dict[str, float]:
-    """Seconds of each way, the best of its repetitions."""
-    best: dict[str, float] = {}
+    """Seconds of each way, the median of its repetitions."""
+    times: dict[str, list[float]] = {}
     with spark_session() as spark, temporary_server(settings=SETTINGS) as server:
         df = spark.range(0, rows, 1, PARTITIONS).selectExpr(
             "'mail' as queue",
@@ -169,31 +173,28 @@ def measure(rows: int, repetitions: int) -> dict[str, float]:
             way.run(df.limit(1000), dsn)  # Java and Python get warm
         for way in WRITING * repetitions:
             dsn = fresh_database(server)
-            note(best, way, df, dsn)
+            note(times, way, df, dsn)
         fill_history(df, dsn := fresh_database(server))
         for way in READING * repetitions:
-            note(best, way, df, dsn)
-    return best
+            note(times, way, df, dsn)
+    return {name: median(seconds) for name, seconds in times.items()}
 
 
-def note(best: dict[str, float], way: Way, df: DataFrame, dsn: str) -> None:
+def note(times: dict[str, list[float]], way: Way, df: DataFrame, dsn: str) -> None:
     started = time.monotonic()
     way.run(df, dsn)
     seconds = time.monotonic() - started
-    best[way.name] = min(seconds, best.get(way.name, seconds))
+    times.setdefault(way.name, []).append(seconds)
     print(f"{way.name}: {seconds:.1f} s", file=sys.stderr)
 
 
-def table(best: dict[str, float], rows: int) -> str:
-    lines = ["| way | rows/s | of the baseline | goal |", "|---|---:|---:|---:|"]
+def table(seconds: dict[str, float], rows: int) -> str:
+    lines = ["| way | rows/s | of the baseline |", "|---|---:|---:|"]
     for ways in (WRITING, READING):
-        baseline = best[ways[0].name]
+        baseline = seconds[ways[0].name]
         for way in ways:
-            goal = "" if way.goal is None else f"≥ {way.goal:.1f}"
-            share = "" if way is ways[0] else f"{baseline / best[way.name]:.2f}"
-            lines.append(f"| {way.name} | {rows / best[way.name]:,.0f} | {share} | {goal} |")
-    fastest = max(rows / best[way.name] for way in WRITING[1:])
-    lines.append(f"\nFastest way in: {fastest:,.0f} jobs/s (goal ≥ {GOAL_PER_SECOND:,})")
+            share = "" if way is ways[0] else f"{baseline / seconds[way.name]:.2f}"
+            lines.append(f"| {way.name} | {rows / seconds[way.name]:,.0f} | {share} |")
     return "\n".join(lines)
 
 

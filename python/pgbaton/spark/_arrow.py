@@ -10,8 +10,9 @@ import psycopg
 import pyarrow as pa
 import pyarrow.csv
 from psycopg import sql
-from pyspark.sql.pandas.types import to_arrow_schema
 from pyspark.sql.types import StructType
+
+from pgbaton.spark._compat import arrow_schema_of
 
 # Rows are parsed this many bytes at a time; a longer row is a batch of its own.
 CHUNK_BYTES = 4 << 20
@@ -21,7 +22,7 @@ def read_batches(
     connection: psycopg.Connection[Any], query: sql.Composed, schema: StructType
 ) -> Iterator[pa.RecordBatch]:
     """What the query returns, whose columns are those of csv_list for this schema."""
-    arrow_schema = to_arrow_schema(schema, timezone="UTC")
+    arrow_schema = arrow_schema_of(schema)
     copy_out = sql.SQL("copy ({}) to stdout (format csv)").format(query)
     # The planner thinks that the views are large, and would compile what is read for each range.
     connection.execute(

@@ -23,13 +23,6 @@ def check_table(connection: psycopg.Connection[Any], name: str) -> None:
     connection.execute(sql.SQL("select {} from {} limit 0").format(_columns(), _table(name)))
 
 
-def count_of(connection: psycopg.Connection[Any], name: str, run_id: str) -> int:
-    """How many rows of a run the table has."""
-    query = sql.SQL("select count(*) from {} where run_id = {}").format(_table(name), run_id)
-    [(count,)] = connection.execute(query).fetchall()
-    return int(count)
-
-
 def too_many() -> Refusal:
     return Refusal(
         "54000",
@@ -39,17 +32,18 @@ def too_many() -> Refusal:
 
 
 def insert(
-    connection: psycopg.Connection[Any], name: str, run_id: str, rows: Sequence[str]
-) -> None:
-    """Inserts them, each the JSON of one row, unless the table has rows of the run."""
+    connection: psycopg.Connection[Any], name: str, queue: str, run_id: str, rows: Sequence[str]
+) -> int:
+    """Inserts them, each the JSON of one row, unless the table has rows of the run; counts them."""
     types = [sql.SQL("{} {}").format(sql.Identifier(c), sql.SQL(t)) for c, t in COLUMNS.items()]
     statement = sql.SQL(
         "insert into {table} ({columns})"
-        " select {columns} from unnest(%s::jsonb[]) as j (bad),"
-        " jsonb_to_record(j.bad || jsonb_build_object('run_id', {run_id}::text)) as r ({types})"
-        " where not exists (select from {table} as t where t.run_id = {run_id})"
-    ).format(table=_table(name), columns=_columns(), types=sql.SQL(", ").join(types), run_id=run_id)
-    connection.execute(statement, [list(rows)])
+        " select {columns} from unnest($1::jsonb[]) as j (bad),"
+        " jsonb_to_record(j.bad || jsonb_build_object('run_id', $2::text)) as r ({types})"
+        " where not exists (select from {table} as t where t.run_id = $2 and t.queue = $3)"
+    ).format(table=_table(name), columns=_columns(), types=sql.SQL(", ").join(types))
+    # A raw cursor, because the table's name may contain a percent sign.
+    return psycopg.RawCursor(connection).execute(statement, [list(rows), run_id, queue]).rowcount
 
 
 def _table(name: str) -> sql.Identifier:

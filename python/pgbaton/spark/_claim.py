@@ -10,23 +10,26 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
+from itertools import pairwise
 from types import TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import psycopg
-from psycopg import sql
+from psycopg.types.json import Jsonb
 from pyspark.sql import Column, DataFrame, SparkSession
 from pyspark.sql import functions as F
 from pyspark.sql.types import (
     ArrayType,
+    IntegerType,
     IntegralType,
     MapType,
     NullType,
     StringType,
     StructType,
-    VariantType,
 )
 
+from pgbaton.spark._buckets import id_buckets, key_buckets, read_buckets
+from pgbaton.spark._compat import VariantType
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import (
     in_our_words,
@@ -36,34 +39,33 @@ from pgbaton.spark._errors import (
 )
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, check_partitions
 from pgbaton.spark._rows import as_json
-from pgbaton.spark._views import CLAIMED, csv_list, schema_of
+from pgbaton.spark._views import CLAIMED, schema_of
 from pgbaton.spark._workers import require_workers
 
-if TYPE_CHECKING:
-    import pyarrow as pa
-
-# The most that claim_job_batch takes.
+# The most that report_and_claim takes.
 MOST_OF_A_CLAIM = 100_000
 STATEMENT_JOBS = 5_000
-COMPLETE = (
-    "select job_id, verdict"
-    " from pgbaton.complete_jobs(%(ids)s, %(token)s, %(values)b::text[]::jsonb[])"
-)
-FAIL = (
-    "select job_id, verdict from pgbaton.fail_jobs(%(ids)s, %(values)s, %(token)s, %(retryable)s)"
-)
-RELEASE = "select job_id, verdict from pgbaton.release_jobs(%(ids)s, %(token)s)"
+STATEMENT_CHARACTERS = 16 * 2**20
+CLAIM = """
+    select kind, verdict, error, id, lease_token, lease_until - claimed_at, is_reserved
+    from pgbaton.report_and_claim('[]', %s, %s, %s, %s, %s, %s)
+"""
+# The outcomes are built in SQL, so that results stay the JSON text that Spark made.
+REPORT = """
+    select id, case when verdict = 'invalid_state' and state = 'completed' then 'completed'
+        else verdict end
+    from pgbaton.report_and_claim((
+        select jsonb_agg(jsonb_build_object(
+            'job_id', o.id, 'lease_token', %(token)s, 'outcome', %(outcome)s::text,
+            'retryable', %(retryable)s,
+            'result', case when %(outcome)s = 'completed' then o.value::jsonb end,
+            'error_message', case when %(outcome)s = 'failed' then o.value end
+        ) order by o.ordinal)
+        from unnest(%(ids)s::bigint[], %(values)b::text[]) with ordinality as o (id, value, ordinal)
+    ))
+"""
 EXTEND = "select job_id, verdict from pgbaton.extend_leases(%(ids)s, %(token)s, %(lease)s)"
 log = logging.getLogger("pgbaton.spark")
-
-
-@dataclass(frozen=True)
-class Bucket:
-    """What one task reads: a range of ids of one claim."""
-
-    lease_token: int
-    first: int
-    last: int
 
 
 @dataclass(frozen=True)
@@ -76,6 +78,8 @@ class Settled:
     """Not running any more: settled before, for example by the same call."""
     lost: int
     """Somebody else's since their lease ended."""
+    out_of_order: int = 0
+    """Not settled, because an earlier job of their key batch is not completed."""
 
 
 @plain_errors()
@@ -90,21 +94,23 @@ def claim(
     tags: Sequence[str] = (),
     lease: timedelta | None = None,
     partitions: int = DEFAULT_PARTITIONS,
+    key_batch_size: int = 1,
 ) -> Claim:
     """Claims up to n jobs for this Spark application, in one transaction of the driver.
 
     Args:
         spark (SparkSession): where the jobs are worked off.
         dsn (str): connection string or URL of a role that is in pgbaton_worker.
-        queues (str | list[str]): where from; None is all queues. At most one job of a FIFO key is
-            claimed.
-        n (int): jobs at most.
+        queues (str | list[str]): where from; None is all queues.
+        n (int): jobs at most; a key batch counts as one.
         worker_id (str): name of the worker; default "spark-" and a random text.
         job_types (list[str]): only these; default all.
         tags (list[str]): only jobs that carry all of them.
         lease (timedelta): how long the jobs are held, and again with each heartbeat; default the
             queue's.
         partitions (int): how many tasks read the jobs side by side.
+        key_batch_size (int): how many consecutive jobs of each FIFO key to claim, up to 1000. Each
+            batch is in one partition, in order; `batch_position` numbers its jobs from 0.
 
     Returns:
         Claim: the jobs, and how to settle them. Use it as a context manager: jobs that are not
@@ -122,26 +128,36 @@ def claim(
     target = Target.resolve(dsn)
     name = worker_id or f"spark-{uuid.uuid4().hex[:12]}"
     wanted = [queues] if isinstance(queues, str) else queues
-    filters = (
-        None if wanted is None else list(wanted),
-        None if job_types is None else list(job_types),
-        list(tags),
-    )
+    if None in (*(wanted or ()), *(job_types or ())):  # it would match every job
+        raise psycopg.errors.InvalidParameterValue("queues or job_types holds None: pass names")
+    subscriptions = [
+        {"queue": queue, "job_type": job_type}
+        for queue in ([None] if wanted is None else list(wanted))
+        for job_type in ([None] if job_types is None else list(job_types))
+    ]
     tokens: dict[int, int] = {}
+    batches: list[list[int]] = []
     periods: set[timedelta] = set()
     with target.connect() as connection:
-        while len(tokens) < n:
-            rows = connection.execute(
-                "select id, lease_token, lease_until - claimed_at"
-                " from pgbaton.claim_job_batch(%s, %s, %s, %s, %s, %s)",
-                [name, *filters, min(n - len(tokens), MOST_OF_A_CLAIM), lease],
-                binary=True,  # a text of an interval depends on IntervalStyle
-            ).fetchall()
-            if not rows:
-                break
-            tokens.update((job_id, token) for job_id, token, _ in rows)
-            periods.update(period for _, _, period in rows)
-    return Claim(spark, target, name, tokens, lease, min(periods, default=None), partitions)
+        before = -1
+        while before < len(batches) < n:
+            before = len(batches)
+            size = min(n - before, MOST_OF_A_CLAIM)
+            given = [name, Jsonb(subscriptions), list(tags), size, lease, key_batch_size]
+            # Binary, because the text of an interval depends on IntervalStyle.
+            rows = connection.execute(CLAIM, given, binary=True)
+            for kind, sqlstate, error, job_id, token, period, is_reserved in rows:
+                if kind == "skipped":
+                    raise_database_error(sqlstate, error, None)
+                if kind == "claimed":
+                    tokens[job_id] = token
+                    periods.add(period)
+                    if not is_reserved:
+                        batches.append([])
+                    batches[-1].append(job_id)
+    key_batches = batches if key_batch_size > 1 else None
+    shortest = min(periods, default=None)
+    return Claim(spark, target, name, tokens, lease, shortest, partitions, key_batches)
 
 
 class Claim:
@@ -164,19 +180,26 @@ class Claim:
         lease: timedelta | None,
         period: timedelta | None,
         partitions: int,
+        key_batches: list[list[int]] | None = None,
     ) -> None:
         self.worker_id = worker_id
         self._target = target
         self._tokens = tokens
         self._open = set(tokens)
-        self._settled: set[int] = set()
+        self._settled: dict[int, str] = {}  # the outcome of each
+        self._previous = {b: a for batch in key_batches or () for a, b in pairwise(batch)}
         self._cancelled: set[int] = set()
         self._lease = lease
         self._changing = threading.Lock()
         self._stop = threading.Event()
-        buckets = _buckets(tokens, partitions)
+        schema = schema_of(CLAIMED)
+        if key_batches is None:
+            buckets = id_buckets(tokens, partitions)
+        else:
+            buckets = key_buckets(tokens, key_batches, partitions)
+            schema.add("batch_position", IntegerType())
         self.jobs = spark.range(0, len(buckets), 1, max(1, len(buckets))).mapInArrow(
-            partial(_read_buckets, target, buckets), schema_of(CLAIMED)
+            partial(read_buckets, target, buckets, schema), schema
         )
         if period is not None:
             seconds = period.total_seconds() / 3
@@ -231,10 +254,12 @@ class Claim:
         if "result" in df.columns:
             columns.append(_json(df, "result"))
         found = self._collect(df.select(*columns), "result")
-        return self._settle(COMPLETE, found)
+        return self._settle("completed", found)
 
     def fail(self, df: DataFrame, *, retryable: bool = True) -> Settled:
         """Fails the attempt of the jobs of a DataFrame, once all of it has been computed.
+
+        In a key batch, `ack` the earlier jobs first. The later ones return to the queue.
 
         Args:
             df (DataFrame): id (bigint) and error (string), what went wrong.
@@ -251,7 +276,8 @@ class Claim:
         found = self._collect(df.select(_ids(df), _existing(df, "error").cast("string")), "error")
         if not all(found.values()):
             raise ValueError('column "error" is null or empty in some row: say what went wrong')
-        return self._settle(FAIL, found, retryable=retryable)
+        self._check_turns(found)
+        return self._settle("failed", found, retryable)
 
     def release(self) -> int:
         """Gives back all that is not settled, without counting the attempt; ends the heartbeat.
@@ -260,7 +286,24 @@ class Claim:
             int: how many jobs; those that were lost meanwhile do not count.
         """
         self._stop.set()
-        return self._settle(RELEASE, dict.fromkeys(self._open)).done
+        held = self.open_ids
+        # Releasing the first open job of a key batch returns the rest.
+        verdicts = self._report(
+            "released", {j: None for j in held if self._previous.get(j) not in held}
+        )
+        for job_id, previous in self._previous.items():
+            if job_id in held and previous in held:
+                verdicts[job_id] = verdicts[previous]
+        return Counter(verdicts.values())["ok"]
+
+    def _check_turns(self, failed: dict[int, str | None]) -> None:
+        """Refuses a failure that the database would not record, so the job would never give up."""
+        behind_a_failure = set()
+        for job_id, previous in self._previous.items():
+            if previous in failed or previous in behind_a_failure:
+                behind_a_failure.add(job_id)
+            elif job_id in failed and previous in self._open:
+                raise ValueError(f"job {job_id} follows job {previous} of its key: ack that first")
 
     def _collect(self, rows: DataFrame, name: str) -> dict[int, str | None]:
         """The value of each job, from (id) or (id, value)."""
@@ -279,23 +322,45 @@ class Claim:
                 raise ValueError(f"job {job_id} comes twice, with different values")
         return found
 
-    def _settle(self, statement: str, values: dict[int, str | None], **more: object) -> Settled:
-        """All in one transaction."""
+    def _settle(
+        self, outcome: str, values: dict[int, str | None], retryable: bool = True
+    ) -> Settled:
+        counts = Counter(self._report(outcome, values, retryable).values())
+        already = counts["invalid_state"] + counts["settled"]
+        lost = counts["lease_lost"] + counts["not_found"]
+        return Settled(counts["ok"], already, lost, counts["out_of_order"])
+
+    def _report(
+        self, outcome: str, values: dict[int, str | None], retryable: bool = True
+    ) -> dict[int, str]:
+        """Reports in one transaction, and returns the verdict of each job."""
         with self._changing:
             try:
                 with self._target.connect() as connection:
-                    verdicts = dict(self._call(connection, statement, values, **more))
+                    given = {"outcome": outcome, "retryable": retryable}
+                    verdicts = dict(self._call(connection, REPORT, values, **given))
             except psycopg.Error as error:
                 # Without the detail, which may quote a result.
                 raise_database_error(error.sqlstate, _message(error), error.diag.message_hint)
-            self._open -= values.keys()
-            for job_id in verdicts.keys() & self._settled:
-                verdicts[job_id] = "settled"  # what failed may be anybody's by now
-            if statement != RELEASE:
-                self._settled |= {job_id for job_id, verdict in verdicts.items() if verdict == "ok"}
-        counts = Counter(verdicts.values())
-        lost = counts["lease_lost"] + counts["not_found"]
-        return Settled(counts["ok"], counts["invalid_state"] + counts["settled"], lost)
+            for job_id, verdict in verdicts.items():
+                if job_id in self._settled:
+                    verdicts[job_id] = "settled"  # what failed may be anybody's by now
+                elif verdict == "completed":  # by a call whose reply was lost
+                    verdicts[job_id], self._settled[job_id] = "settled", "completed"
+                elif verdict != "ok" and not self._has_turn(job_id):
+                    verdicts[job_id] = "out_of_order"
+                    continue
+                elif verdict == "ok" and outcome != "released":
+                    self._settled[job_id] = outcome
+                self._open.discard(job_id)
+            for job_id, previous in self._previous.items():
+                if previous not in self._open and not self._has_turn(job_id):
+                    self._open.discard(job_id)  # its batch has ended
+        return verdicts
+
+    def _has_turn(self, job_id: int) -> bool:
+        previous = self._previous.get(job_id)
+        return previous is None or self._settled.get(previous) == "completed"
 
     def _call(
         self,
@@ -304,13 +369,13 @@ class Claim:
         values: dict[int, str | None],
         **more: object,
     ) -> Iterator[tuple[int, str]]:
-        """The verdict of each job, claim by claim and in the order of their ids."""
+        """The verdict of each job, in the order in which they were claimed."""
         by_token = defaultdict(list)
-        for job_id in sorted(values):
-            by_token[self._tokens[job_id]].append(job_id)
+        for job_id, token in self._tokens.items():
+            if job_id in values:
+                by_token[token].append(job_id)
         for token, held in by_token.items():
-            for start in range(0, len(held), STATEMENT_JOBS):
-                ids = held[start : start + STATEMENT_JOBS]
+            for ids in _statements(held, values):
                 found = [values[job_id] for job_id in ids]
                 # A list of nulls alone would be a text, which depends on array_nulls.
                 given = {"ids": ids, "token": token, "values": found if any(found) else None}
@@ -334,36 +399,18 @@ class Claim:
             for job_id, verdict in verdicts.items():
                 if verdict == "cancel_requested":
                     self._cancelled.add(job_id)
-                elif verdict != "ok":
+                elif verdict not in ("ok", "paused"):
                     self._open.discard(job_id)
 
 
-def _buckets(tokens: dict[int, int], partitions: int) -> list[Bucket]:
-    """The jobs of each claim in equal parts, by their ids."""
-    by_token = defaultdict(list)
-    for job_id in sorted(tokens):
-        by_token[tokens[job_id]].append(job_id)
-    size = max(1, -(-len(tokens) // partitions))
-    return [
-        Bucket(token, ids[start], ids[min(start + size, len(ids)) - 1])
-        for token, ids in by_token.items()
-        for start in range(0, len(ids), size)
-    ]
-
-
-def _read_buckets(
-    target: Target, buckets: list[Bucket], numbers: Iterator[pa.RecordBatch]
-) -> Iterator[pa.RecordBatch]:
-    from pgbaton.spark._arrow import read_batches
-
-    schema = schema_of(CLAIMED)
-    for number in (n for batch in numbers for n in batch.column(0).to_pylist()):
-        bucket = buckets[number]
-        query = sql.SQL("select {} from pgbaton.claimed_jobs({}, {}, {})").format(
-            csv_list(schema), bucket.lease_token, bucket.first, bucket.last
-        )
-        with target.connect() as connection:
-            yield from read_batches(connection, query, schema)
+def _statements(job_ids: list[int], values: dict[int, str | None]) -> Iterator[list[int]]:
+    """The ids in groups whose outcomes fit into one jsonb value."""
+    start = characters = 0
+    for end, job_id in enumerate(job_ids, 1):
+        characters += len(values[job_id] or "")
+        if end in (start + STATEMENT_JOBS, len(job_ids)) or characters >= STATEMENT_CHARACTERS:
+            yield job_ids[start:end]
+            start, characters = end, 0
 
 
 def _ids(df: DataFrame) -> Column:

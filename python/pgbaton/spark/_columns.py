@@ -18,10 +18,10 @@ from pyspark.sql.types import (
     StringType,
     StructType,
     TimestampType,
-    VariantType,
 )
 
 from pgbaton import _jsonb
+from pgbaton.spark._compat import VariantType
 from pgbaton.spark._json import renderer
 
 CHUNK_ROWS = 5000

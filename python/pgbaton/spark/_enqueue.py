@@ -2,74 +2,28 @@
 
 from __future__ import annotations
 
-import re
 import sys
 import time
 import uuid
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, fields, replace
-from functools import reduce
-from operator import or_
-from typing import Any, Literal, NoReturn, TypeAlias
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, fields
+from typing import Literal, TypeAlias
 
-import psycopg
-from py4j.protocol import Py4JError
-from pyspark import StorageLevel
-from pyspark.errors import PySparkException
-from pyspark.sql import Column, DataFrame
-from pyspark.sql import functions as F
+from pyspark.sql import Column, DataFrame, SparkSession
 
-from pgbaton.errors import KeyRequired, PayloadTooLarge
-from pgbaton.spark import _jdbc
-from pgbaton.spark._aside import count_of
-from pgbaton.spark._columns import fields_of
-from pgbaton.spark._datasource import RowRefused, Stage, aside_run_id, batch_run_id, register
+from pgbaton.errors import KeyRequired
+from pgbaton.spark import _databases, _jdbc, _options, _resume
 from pgbaton.spark._dsn import Target
-from pgbaton.spark._errors import (
-    Place,
-    Refusal,
-    other_pythons_noted,
-    plain_errors,
-    shortened,
-)
+from pgbaton.spark._errors import plain_errors
+from pgbaton.spark._progress import progress
 from pgbaton.spark._ranges import check_partitions
-from pgbaton.spark._rows import (
-    INTEGERS,
-    ON_FAILED,
-    STRIPES,
-    ColumnOrName,
-    Wanted,
-    has_text_payload,
-    job_rows,
-)
+from pgbaton.spark._rows import ColumnOrName, JobRows, Wanted, job_rows
+from pgbaton.spark._stage import QUERY_ID
+from pgbaton.spark._transports import stage_by_jdbc, stage_by_psycopg
+from pgbaton.spark._write import Commit, Write, batch_run_id, commit_all, stream_origin
 
 Method: TypeAlias = Literal["jdbc", "datasource"]
 OnBadRows: TypeAlias = Literal["fail", "aside"]
-
-# Above that a queue refuses by default, whoever makes them.
-MOST_LANES = 10_000
-LANE = {"priority": "integer", "job_type": "text", "tags": "text[]"}
-TEXTS = ("payload", "singleton_key", "job_type", "dedup_id")
-NUL = "\0"
-NUMBER = "__pgbaton_number"
-# monotonically_increasing_id has the partition above this many bits, and the row below.
-ROWS_OF_PART = 33
-# Rows that one look at the DataFrame brings to the driver, which shows them to the database.
-MOST_DOUBTFUL = 1000
-MOST_PARENTS = 100_000
-# An escape of U+0000, and half of a pair of escapes.
-ODD_ESCAPES = (
-    r"\\u0000|\\u[dD][89abAB]..(?!\\u[dD][c-fC-F])"
-    r"|\\u[dD][c-fC-F](?<!\\u[dD][89abAB]..\\u[dD][c-fC-F])|\\\\u[dD]"
-)
-# What makes a number of very many digits.
-LARGE_EXPONENT = r"[eE][+-]?\d{4}"
-MANY_DIGITS = 4000
-# With the number that the row had in a statement of one of Spark's batches.
-UNKNOWN_PARENT = re.compile(
-    r"(?P<said>job (?P<id>-?\d+), named by after, does not exist)(?: \(row \d+\))?(?P<rest>.*)",
-    re.DOTALL,
-)
 
 
 @dataclass(frozen=True)
@@ -88,7 +42,7 @@ class Enqueued:
 
     run_id: str
     inserted: int
-    """Jobs that this call added, or another one of the same run that was at work meanwhile."""
+    """Jobs that this call added."""
     deduped: int
     """Rows that it left out, since the queue knows their dedup id."""
     already: int
@@ -96,7 +50,7 @@ class Enqueued:
     aside: int
     """Bad rows that it put aside."""
     parts: tuple[Part, ...]
-    """The same for each transaction: one for each partition that holds rows, or one for all."""
+    """The same for each transaction: one for each database that got rows."""
     seconds: float
     method: Method
 
@@ -124,11 +78,11 @@ class Enqueued:
 
 def enqueue(
     df: DataFrame,
-    dsn: str,
+    dsn: str | Sequence[str],
     queue: str,
     *,
     payload: ColumnOrName | Sequence[str] | None = None,
-    key: ColumnOrName | None = None,
+    key: ColumnOrName | Sequence[ColumnOrName] | None = None,
     order_by: ColumnOrName | Sequence[ColumnOrName] | None = None,
     priority: int | ColumnOrName | None = None,
     job_type: ColumnOrName | None = None,
@@ -148,12 +102,14 @@ def enqueue(
 
     Args:
         df (DataFrame): the rows.
-        dsn (str): connection string or URL, as psycopg takes it.
+        dsn (str | list[str]): connection string or URL, as psycopg takes it. With a list, a hash of
+            each row's key chooses its database.
         queue (str): where the jobs go.
         payload (Column | str | list[str]): one column: JSON text, or a struct, map, array or
             variant; a list: these columns as one object; left out: all columns as one object.
             Timestamps become ISO 8601 in UTC, nulls stay, NaN becomes the text "NaN".
-        key (Column | str): the singleton_key; required in a FIFO queue. Its text is the key.
+        key (Column | str | list): the singleton_key; required in a FIFO queue. The text of one
+            column, or a JSON array of the texts of several.
         order_by (Column | str | list): order of the jobs of one key, nulls first. Rows that are
             equal in it, or all if it is left out, keep the order of the DataFrame.
         priority (int | Column | str): one for all or a column of whole numbers; default 100.
@@ -170,9 +126,9 @@ def enqueue(
         run_id (str): name of this run; called again with the same name and data, what is enqueued
             is not enqueued again. Default a new one.
         partitions (int): how many connections at most write side by side, as far as Spark has
-            cores; a run that is called again must have the same with method "jdbc".
-        method (str): "datasource", all at once in one transaction, through this package on Spark's
-            workers; "jdbc", one transaction for each partition, through PostgreSQL's JDBC driver.
+            cores.
+        method (str): how rows are staged: "jdbc", through PostgreSQL's JDBC driver; "datasource",
+            through this package on Spark's workers. Either way all jobs commit together.
             Default "jdbc" where there is a driver, unless bad rows are put aside.
         on_bad_rows (str): "fail" (default): one bad row refuses them all. "aside": it goes into
             bad_rows_queue, or bad_rows_table, with the reason, and the others are enqueued; needs
@@ -191,31 +147,26 @@ def enqueue(
         UnknownQueue: there is no such queue.
         KeyRequired: a FIFO queue and no key, or a row whose key is null or empty; nothing is
             enqueued.
-        RunExists: the run_id stands for other data, or for the same in other partitions.
-        UnknownJob: a row waits for a job that is not there; says which row. With "jdbc" it is
-            found when its partition is written, and those that are done stay.
+        RunExists: the run_id stands for other data in this queue, or for other databases.
+        UnknownJob: a row waits for a job that is not there; says which row.
         psycopg.Error: the database refused a row; what it said, and which row: its number and
-            partition when it was written, its key, and how its payload begins. With "jdbc" the
-            partitions that are done stay, and a call with the same run_id adds the rest.
+            partition when it was written, its key, and how its payload begins.
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
     wanted = Wanted(
         payload, key, order_by, priority, job_type, tags, run_at, dedup, after, on_failed
     )
     aside = _aside_options(on_bad_rows, bad_rows_queue, bad_rows_table)
-    if aside and method == "jdbc":
-        raise ValueError('on_bad_rows="aside" needs method "datasource"')
-    method = "datasource" if aside else method
-    return _enqueue(df, dsn, queue, wanted, run_id, partitions, method, aside)
+    return _enqueue(df, dsn, {"queue": queue, **aside}, wanted, run_id, partitions, method)
 
 
 def foreach_batch(
     queue: str,
-    dsn: str,
+    dsn: str | Sequence[str],
     stream_id: str,
     *,
     payload: ColumnOrName | Sequence[str] | None = None,
-    key: ColumnOrName | None = None,
+    key: ColumnOrName | Sequence[ColumnOrName] | None = None,
     order_by: ColumnOrName | Sequence[ColumnOrName] | None = None,
     priority: int | ColumnOrName | None = None,
     job_type: ColumnOrName | None = None,
@@ -228,15 +179,20 @@ def foreach_batch(
     on_bad_rows: OnBadRows = "fail",
     bad_rows_queue: str | None = None,
     bad_rows_table: str | None = None,
+    method: Method = "datasource",
+    on_changed_batch: Literal["fail", "skip"] = "fail",
 ) -> Callable[[DataFrame, int], None]:
     """For `writeStream.foreachBatch`: each micro-batch is enqueued once, also when it comes again.
 
     Args:
         queue (str): where the jobs go.
-        dsn (str): connection string or URL, as psycopg takes it.
+        dsn (str | list[str]): connection string or URL, as psycopg takes it. With a list, a hash of
+            each row's key chooses its database.
         stream_id (str): name of the stream. A stream that starts over with a new checkpoint needs
             a new name, since its batches are numbered anew; so does a second write of its batches.
         payload (str | Column | list[str]): this and what follows: as in `enqueue`.
+        on_changed_batch (str): if a batch that is enqueued comes again with other keys or payloads:
+            "fail" (default) stops the stream; "skip" keeps the first jobs and drops these rows.
 
     Returns:
         Callable: takes the DataFrame and the number of a batch. Raises what `enqueue` raises,
@@ -246,10 +202,11 @@ def foreach_batch(
         payload, key, order_by, priority, job_type, tags, run_at, dedup, after, on_failed
     )
     aside = _aside_options(on_bad_rows, bad_rows_queue, bad_rows_table)
+    options = {"queue": queue, "on_changed_batch": on_changed_batch, **aside}
 
     def write(df: DataFrame, batch_id: int) -> None:
         run_id = batch_run_id(stream_id, batch_id)
-        _enqueue(df, dsn, queue, wanted, run_id, partitions, "datasource", aside, True)
+        _enqueue(df, dsn, options, wanted, run_id, partitions, method, is_micro_batch=True)
 
     return write
 
@@ -257,36 +214,81 @@ def foreach_batch(
 @plain_errors()
 def _enqueue(
     df: DataFrame,
-    dsn: str,
-    queue: str,
+    dsn: str | Sequence[str],
+    options: dict[str, str],
     wanted: Wanted,
     run_id: str | None,
     partitions: int,
     method: Method | None,
-    aside: dict[str, str],
     is_micro_batch: bool = False,
 ) -> Enqueued:
     started = time.monotonic()
     check_partitions(partitions)
     if df.isStreaming:
         raise ValueError("the DataFrame is a stream: pass foreach_batch() to its writeStream")
-    if method not in (None, "jdbc", "datasource"):
-        raise ValueError(f'method is "{method}": pass "jdbc" or "datasource"')
-    rows = job_rows(df, wanted, partitions, is_repeatable=run_id is not None)
-    run = Run(Target.resolve(dsn), queue, str(uuid.uuid4() if run_id is None else run_id))
-    if run.requires_key() and wanted.key is None:
-        raise KeyRequired(f'queue "{queue}" is a FIFO queue: pass key, the column to keep in order')
+    compare_rows = _options.compares_batches(options)
+    spark, queue, jobs = df.sparkSession, options["queue"], job_rows(df, wanted)
+    # Coalescing is faster, but also limits the parallelism of what computes the DataFrame.
+    shuffle = any(given is not None for given in (wanted.key, wanted.dedup, run_id))
+    run_id = str(uuid.uuid4() if run_id is None else run_id)
+    writes = _prepare(dsn, options, jobs, run_id)
+    origins = _origins(spark, writes, is_micro_batch)
+    method = _choose_method(spark, writes, method)
 
-    method = _choose_method(df, run.target, method)
-    table = aside.get("bad_rows_table")
-    before, aside_before = run.done(), run.aside(table) if aside else 0
-    if method == "jdbc":
-        parts = min(partitions, STRIPES) if wanted.key is not None else partitions
-        _by_jdbc(rows, run, parts, run_id is not None, has_text_payload(df, wanted))
-    else:
-        _by_datasource(rows, run, is_micro_batch, aside)
-    put_aside = run.aside(table) - aside_before if aside else 0
-    return _result(run, before, put_aside, time.monotonic() - started, method)
+    with progress(spark, f'enqueue run "{run_id}" into "{queue}"'):
+        may_resume = method == "jdbc" and origins == [None]
+        if may_resume and (parts := _resumed(jobs, writes[0], partitions)):
+            return _result(run_id, parts, 0, started, method)
+        try:
+            commits = []
+            routed = _databases.routed(jobs, len(writes))
+            for rows, write, origin in zip(routed, writes, origins, strict=True):
+                staged = None
+                if method == "jdbc":
+                    stage_by_jdbc(rows, write, partitions)
+                else:
+                    staged = stage_by_psycopg(rows, write, partitions, shuffle)
+                commits.append(Commit(write, run_id, staged, origin, compare_rows))
+            counts = commit_all(commits)
+        finally:
+            for write in writes:
+                write.abort()
+    parts = [
+        Part(number, done.inserted, done.deduped, done.already)
+        for number, done in enumerate(counts)
+        if done.inserted or done.deduped or done.already
+    ]
+    return _result(run_id, parts, sum(done.aside for done in counts), started, method)
+
+
+def _prepare(
+    dsn: str | Sequence[str], options: dict[str, str], jobs: JobRows, run_id: str
+) -> list[Write]:
+    writes = [
+        Write.prepare(Target.resolve(each), options, jobs.names, run_id, str(uuid.uuid4()))
+        for each in _databases.listed(dsn)
+    ]
+    if "singleton_key" not in jobs.names and any(write.requires_key for write in writes):
+        raise KeyRequired(
+            f'queue "{options["queue"]}" is a FIFO queue: pass key, the column to keep in order'
+        )
+    if len(writes) > 1 and "after" in jobs.names:
+        raise ValueError("after needs a single dsn: job ids belong to one database")
+    return writes
+
+
+def _origins(spark: SparkSession, writes: list[Write], is_micro_batch: bool) -> list[str | None]:
+    """What must be the same when the run comes again: its stream and its list of databases."""
+    stream = None
+    if is_micro_batch:
+        query_id = (
+            None if _jdbc.is_connect(spark) else spark.sparkContext.getLocalProperty(QUERY_ID)
+        )
+        stream = stream_origin(query_id, writes[0].queue)
+    if len(writes) == 1:
+        return [stream]
+    names = " ".join(_databases.identities([write.target for write in writes]))
+    return [f"{stream or 'run'}, database {n} of {names}" for n in range(len(writes))]
 
 
 def _aside_options(on_bad_rows: str, queue: str | None, table: str | None) -> dict[str, str]:
@@ -303,43 +305,21 @@ def _aside_options(on_bad_rows: str, queue: str | None, table: str | None) -> di
     )
 
 
-@dataclass(frozen=True)
-class Run:
-    """One run on its way into a queue."""
-
-    target: Target
-    queue: str
-    run_id: str
-
-    def requires_key(self) -> bool:
-        [(requires_key,)] = self.ask("select pgbaton.requires_key(%s)", self.queue)
-        return bool(requires_key)
-
-    def done(self) -> dict[int, tuple[int, int]]:
-        """Jobs and duplicates of what is enqueued of it, by part."""
-        rows = self.ask("select part, jobs, duplicates from pgbaton.spark_run(%s)", self.run_id)
-        return {part: (jobs, duplicates) for part, jobs, duplicates in rows}
-
-    def aside(self, table: str | None) -> int:
-        """Bad rows of it that are put aside, into that table or a queue."""
-        if table:
-            with self.target.connect() as connection:
-                return count_of(connection, table, self.run_id)
-        aside = aside_run_id(self.run_id)
-        [(jobs,)] = self.ask("select coalesce(sum(jobs), 0) from pgbaton.spark_run(%s)", aside)
-        return int(jobs)
-
-    def ask(self, statement: str, *arguments: Any) -> list[tuple[Any, ...]]:
-        with self.target.connect() as connection:
-            return connection.execute(statement, arguments).fetchall()
-
-
-def _choose_method(df: DataFrame, target: Target, wanted: Method | None) -> Method:
-    if wanted == "datasource":
-        return wanted
-    obstacle = target.jdbc_obstacle() or _jdbc.load_driver(df.sparkSession)
-    # Only the server of Spark Connect knows: who asks for it may know too.
-    if obstacle is None or (wanted == "jdbc" and _jdbc.is_connect(df.sparkSession)):
+def _choose_method(spark: SparkSession, writes: list[Write], wanted: Method | None) -> Method:
+    if wanted not in (None, "jdbc", "datasource"):
+        raise ValueError(f'method is "{wanted}": pass "jdbc" or "datasource"')
+    has_aside = writes[0].aside_queue or writes[0].aside_table
+    if has_aside and wanted == "jdbc":
+        raise ValueError('on_bad_rows="aside" needs method "datasource"')
+    if has_aside or wanted == "datasource":
+        return "datasource"
+    if wanted == "jdbc" and _jdbc.is_connect(spark):
+        # Only the server of Spark Connect knows whether it has the driver.
+        obstacles = (write.target.jdbc_obstacle() for write in writes)
+    else:
+        obstacles = (_jdbc.obstacle(spark, write.target) for write in writes)
+    obstacle = next(filter(None, obstacles), None)
+    if obstacle is None:
         return "jdbc"
     if wanted == "jdbc":
         raise ValueError(f'method "jdbc" cannot be used: {obstacle}')
@@ -347,265 +327,25 @@ def _choose_method(df: DataFrame, target: Target, wanted: Method | None) -> Meth
     return "datasource"
 
 
-def _by_jdbc(rows: DataFrame, run: Run, parts: int, is_named: bool, is_text: bool) -> None:
-    """Each partition is one transaction, in which the ledger notes that it is done.
-
-    The DataFrame is computed once and kept (memory, then disk) until it is written: what is wrong
-    with it is found before the first partition commits.
-    """
-    rows = rows.persist(StorageLevel.MEMORY_AND_DISK)
-    try:
-        fingerprint = _check_rows(rows, run, is_named, is_text)
-        run.ask("select pgbaton.spark_begin(%s, %s, %s)", run.run_id, parts, fingerprint)
-        _make_lanes(rows, run)
-        _write_parts(rows, run, parts, is_named)
-    finally:
-        rows.unpersist()
+def _resumed(jobs: JobRows, write: Write, partitions: int) -> list[Part]:
+    """Finishes a run that was begun partition by partition; empty for any other."""
+    before = _resume.done_parts(write)
+    if not before or not _resume.resume(jobs, write, partitions):
+        return []
+    return [
+        Part(part, 0, 0, count) if part in before else Part(part, count, duplicates, 0)
+        for part, (count, duplicates) in _resume.done_parts(write).items()
+    ]
 
 
-def _write_parts(rows: DataFrame, run: Run, parts: int, is_named: bool) -> None:
-    added = {
-        "queue": F.lit(run.queue),
-        "run_id": F.lit(run.run_id),
-        "part": F.spark_partition_id(),
-        "parts": F.lit(parts),
-    }
-    try:
-        _jdbc.write(rows.withColumns(added), run.target)
-    except psycopg.Error as error:
-        if isinstance(error, PayloadTooLarge):
-            try:
-                _judge_largest(rows, run)
-            except PayloadTooLarge as same:
-                error.args = same.args
-            except (PySparkException, Py4JError):
-                pass  # too large for the driver
-        if unknown := UNKNOWN_PARENT.match(str(error)):
-            error.args = (_with_its_row(rows, unknown),)
-        if is_named:
-            error.add_note("Partitions that are done stay: the same run_id again adds the rest.")
-        raise
-
-
-def _with_its_row(rows: DataFrame, unknown: re.Match[str]) -> str:
-    """What was said about a job that is not known, with the first row that waits for it."""
-    numbered = rows.withColumn(NUMBER, F.monotonically_increasing_id())
-    waits = F.array_contains("after", int(unknown["id"]))
-    first = numbered.where(waits).agg(F.min(NUMBER)).first()
-    if first is None or first[0] is None:
-        return unknown.string
-    place = _place(first[0])
-    return f"{unknown['said']} ({place}{_looks(rows, place)}){unknown['rest']}"
-
-
-def _by_datasource(rows: DataFrame, run: Run, is_micro_batch: bool, aside: dict[str, str]) -> None:
-    register(rows.sparkSession)
-    writer = rows.write.format("pgbaton").mode("append")
-    options = {
-        "dsn": run.target.conninfo(with_password=False),
-        "password": run.target.password or "",
-        "queue": run.queue,
-        "run_id": run.run_id,
-        "micro_batch": str(is_micro_batch).lower(),
-    }
-    try:
-        with other_pythons_noted():
-            writer.options(**options, **aside).save()
-    except (PySparkException, Py4JError) as error:
-        refusal = Refusal.in_text(str(error))
-        if refusal is None or refusal.place is None:
-            raise
-    else:
-        return
-    refusal.throw(_looks(rows, refusal.place))
-
-
-def _place(number: int) -> Place:
-    """Of what monotonically_increasing_id gave to a row."""
-    return Place(number % (1 << ROWS_OF_PART) + 1, number >> ROWS_OF_PART)
-
-
-def _looks(rows: DataFrame, place: Place) -> str:
-    """The key of a row, and how its payload begins; asked here, so that no log has it."""
-    number = (place.part << ROWS_OF_PART) + place.row - 1
-    columns = ["payload"] + ["singleton_key"] * ("singleton_key" in rows.columns)
-    # As the row was written, a struct as its JSON.
-    numbered = rows.select(*columns, F.monotonically_increasing_id().alias(NUMBER))
-    for row in numbered.where(F.col(NUMBER) == number).drop(NUMBER).collect():
-        key = row["singleton_key"] if len(columns) > 1 else None
-        payload = row["payload"]
-        looks = "" if key is None else f", key {shortened(key)}"
-        return looks if payload is None else f"{looks}, payload {shortened(payload)}"
-    return ""
-
-
-def _check_rows(rows: DataFrame, run: Run, is_named: bool, is_text: bool) -> str | None:
-    """Raises if a row has no key or payload, or what PostgreSQL does not take; says which row.
-
-    Of a run that can be repeated it returns what the rows look like, whatever their order.
-    """
-    numbered = rows.withColumn(NUMBER, F.monotonically_increasing_id())
-    checks = _checks(rows, run)
-    doubtful = reduce(or_, _doubts(rows, is_text))
-    wanted = [F.count(F.lit(1)).alias("rows"), F.count_if(doubtful).alias("doubtful")]
-    for name, is_bad in checks.items():
-        wanted.append(F.count_if(is_bad).alias(name))
-        wanted.append(F.min(F.when(is_bad, F.col(NUMBER))).alias(f"first {name}"))
-    if is_named:
-        wanted.append(F.sum(F.hash(*rows.columns)).alias("sum"))
-        wanted.append(F.bit_xor(F.xxhash64(*rows.columns)).alias("xor"))
-    found = numbered.agg(*wanted).first()
-    if found is None:
-        raise RuntimeError("Spark counted nothing")
-    for name in checks:
-        if found[name]:
-            first = found[f"first {name}"]
-            _refuse(rows, run, name, f"in {found[name]} of {found['rows']} rows", first)
-    if found["doubtful"]:
-        _judge_all(rows, numbered.where(doubtful), run)
-    return f"{run.queue} {found['rows']} {found['sum']} {found['xor']}" if is_named else None
-
-
-def _checks(rows: DataFrame, run: Run) -> dict[str, Column]:
-    """What is wrong with a row, by the name of it."""
-    checks = {}
-    if run.requires_key():
-        checks["keyless"] = F.coalesce(F.col("singleton_key") == "", F.lit(True))
-    checks["without payload"] = F.col("payload").isNull()
-    return checks | {name: _is_unfit(name) for name in TEXTS if name in rows.columns}
-
-
-def _refuse(rows: DataFrame, run: Run, name: str, how_many: str, first: int) -> NoReturn:
-    place = _place(first)
-    where = f"{how_many}, the first is {place}{_looks(rows, place)}"
-    if name == "keyless":
-        raise KeyRequired(
-            f'there is no key {where}, and "{run.queue}" is a FIFO queue: filter them out, or '
-            "enqueue them into another queue"
-        )
-    if name == "without payload":
-        raise psycopg.errors.NullValueNotAllowed(f'column "payload" is null {where}')
-    raise psycopg.errors.CharacterNotInRepertoire(
-        f'column "{name}" holds a NUL character, or bytes that are not UTF-8, {where}'
-    )
-
-
-def _doubts(rows: DataFrame, is_text: bool) -> Iterator[Column]:
-    """Of which rows only the database can tell whether it takes them.
-
-    Not what no row but a very large one has: it would have to go through the driver.
-    """
-    yield _may_be_no_json(is_text)
-    for name, most_bytes in (("singleton_key", 1024), ("dedup_id", 1024), ("job_type", 255)):
-        if name in rows.columns:
-            column = F.col(name)
-            yield F.coalesce(F.octet_length(column) > most_bytes, F.lit(name == "job_type"))
-            yield F.coalesce((column == "") & F.lit(name != "job_type"), F.lit(False))
-    if "priority" in rows.columns:
-        yield F.coalesce(~F.col("priority").between(INTEGERS[0], INTEGERS[-1]), F.lit(True))
-    if "tags" in rows.columns:
-        is_odd = F.exists(
-            "tags", lambda tag: tag.isNull() | (tag == "") | (F.octet_length(tag) > 255)
-        )
-        texts = F.octet_length(F.array_join("tags", " "))
-        yield F.coalesce(is_odd | (texts > 1024), F.lit(True))
-    if "run_at" in rows.columns:
-        yield F.coalesce(~F.year("run_at").between(2, 9998), F.lit(False))
-    if "after" in rows.columns:
-        after = F.coalesce("after", F.array().cast("array<bigint>"))
-        is_odd = F.exists(after, lambda job_id: job_id.isNull()) | (F.size(after) > MOST_PARENTS)
-        if "on_failed" in rows.columns:
-            word = F.coalesce("on_failed", F.lit("wait"))
-            is_odd |= ~word.isin(*ON_FAILED) | ((word != "wait") & (F.size(after) == 0))
-        yield is_odd
-
-
-def _may_be_no_json(is_text: bool) -> Column:
-    payload = F.col("payload")
-    if not is_text:
-        return F.contains(payload, F.lit("\\u0000"))  # Spark wrote the rest
-    # One expression for all takes five times as long: most texts need one of them, a simple one.
-    odd = F.contains(payload, F.lit("\\u")) & F.regexp_like(payload, F.lit(ODD_ESCAPES))
-    odd |= F.regexp_like(payload, F.lit(LARGE_EXPONENT))
-    may_be_long = F.octet_length(payload) >= MANY_DIGITS
-    odd |= may_be_long & F.regexp_like(payload, F.lit(rf"\d{{{MANY_DIGITS}}}"))
-    # Spark ignores what follows a value: what closes one of the two does not close the other.
-    is_json = _is_json_within("[", "]") & _is_json_within('{"a":', "}")
-    return F.coalesce(odd | ~is_json, F.lit(False))
-
-
-def _is_json_within(head: str, tail: str) -> Column:
-    text = F.concat(F.lit(head), F.col("payload"), F.lit(tail))
-    return F.try_parse_json(text).isNotNull()
-
-
-def _judge_all(rows: DataFrame, numbered: DataFrame, run: Run) -> None:
-    last: int | None = -1
-    while last is not None:
-        last = _judge(rows, numbered.where(F.col(NUMBER) > last).orderBy(NUMBER), run)
-
-
-def _judge(rows: DataFrame, numbered: DataFrame, run: Run, most: int = MOST_DOUBTFUL) -> int | None:
-    """Lets the database stage the first rows of numbered ones, and takes that back.
-
-    Raises what it refuses; says which row of `rows` that is. Returns the last number if there may
-    be more.
-    """
-    stage = Stage(run.target, run.queue, run.run_id, fields_of(rows.schema))
-    some = numbered.limit(most).toArrow()
-    for batch in some.to_batches():
-        try:
-            stage.judge(batch)
-        except RowRefused as error:
-            refusal = error.refusal
-            if refusal.place is None:
-                refusal.throw()
-            place = _place(batch.column(NUMBER)[refusal.place.row - 1].as_py())
-            replace(refusal, place=place).throw(_looks(rows, place))
-    return None if some.num_rows < most else int(some.column(NUMBER)[-1].as_py())
-
-
-def _judge_largest(rows: DataFrame, run: Run) -> None:
-    """The same for those payloads that probably are too large, or nested too deep."""
-    numbered = rows.withColumn(NUMBER, F.monotonically_increasing_id())
-    brackets = F.length(F.regexp_replace("payload", r"[^\[{]", ""))
-    for size in (F.octet_length("payload"), brackets):
-        _judge(rows, numbered.orderBy(size.desc()), run, most=3)
-
-
-def _is_unfit(name: str) -> Column:
-    """PostgreSQL refuses NUL, and Java would send two texts that are not UTF-8 as the same."""
-    unfit = ~F.is_valid_utf8(name)
-    # The payloads are most of what there is to look at, and in JSON the database finds NUL.
-    return unfit if name == "payload" else unfit | F.contains(F.col(name), F.lit(NUL))
-
-
-def _make_lanes(rows: DataFrame, run: Run) -> None:
-    """Commits the lanes that the rows need, so that not each partition makes them for itself."""
-    columns = [name for name in LANE if name in rows.columns]
-    lanes = rows.select(*columns).distinct().limit(MOST_LANES).collect() if columns else []
-    with run.target.connect() as connection:
-        for lane in lanes or [{}]:
-            given = lane.asDict() if columns else {}
-            names = "".join(f", {name} => %({name})s::{LANE[name]}" for name in given)
-            statement = f"select pgbaton.enqueue_batch(%(queue)s, '{{}}'{names})"
-            connection.execute(statement, {"queue": run.queue, **given})
-
-
-def _result(
-    run: Run, before: dict[int, tuple[int, int]], aside: int, seconds: float, method: Method
-) -> Enqueued:
-    parts = tuple(
-        Part(part, 0, 0, jobs) if part in before else Part(part, jobs, duplicates, 0)
-        for part, (jobs, duplicates) in sorted(run.done().items())
-    )
+def _result(run_id: str, parts: list[Part], aside: int, started: float, method: Method) -> Enqueued:
     return Enqueued(
-        run.run_id,
+        run_id,
         sum(part.inserted for part in parts),
         sum(part.deduped for part in parts),
         sum(part.already for part in parts),
         aside,
-        parts,
-        seconds,
+        tuple(parts),
+        time.monotonic() - started,
         method,
     )

@@ -6,7 +6,7 @@ import re
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NoReturn
 
 import psycopg
@@ -24,8 +24,8 @@ BAD_ARGUMENT = "22023"
 # Besides data exceptions: waits for a job that is not known, no key, a payload that is too large.
 OF_A_ROW = {"PB002", "PB005", "PB011"}
 CONNECTION_FAILURE = "08006"
-# What a pooler says that gives each transaction another server connection.
-PREPARED_ELSEWHERE = {"42P05", "26000"}
+# How a message begins that says which row of a statement it is about.
+NUMBERED = re.compile(r"^(singleton_key|dedup_id|payload) 1\b")
 
 
 class Refused(Exception):
@@ -128,6 +128,12 @@ class Refusal:
         row = f" [{self.place}]".replace("partition ", "") if self.place else ""
         return f"[pgbaton {self.sqlstate}] {self.message}{hint}{row} [end]"
 
+    def unnumbered(self) -> Refusal:
+        """Without the number that the row had in a statement of one."""
+        message = self.message.replace(", row 1)", ")").removesuffix(" (row 1)")
+        hint = self.hint and self.hint.removesuffix(" It is row 1.")
+        return replace(self, message=NUMBERED.sub(r"\1", message), hint=hint)
+
     def throw(self, looks: str = "") -> NoReturn:
         """Raises the class of the SQLSTATE, as if the statement had been sent from here.
 
@@ -135,6 +141,13 @@ class Refusal:
         """
         place = f" ({self.place}{looks})" if self.place else ""
         raise_database_error(self.sqlstate, self.message + place, self.hint)
+
+
+class RowRefused(Exception):
+    """The database, or this package, does not take some row."""
+
+    def __init__(self, refusal: Refusal) -> None:
+        self.refusal = refusal
 
 
 def in_our_words(sqlstate: str | None, message: str, json_column: str = "payload") -> str:
@@ -150,17 +163,6 @@ def in_our_words(sqlstate: str | None, message: str, json_column: str = "payload
     if sqlstate == "22003" and "integer" in message:
         return 'column "priority" holds a number that is out of range for an integer'
     return message
-
-
-def hint_for(sqlstate: str | None, said: str | None) -> str | None:
-    """What the database advises, or what a pooler cannot know."""
-    if said is None and sqlstate in PREPARED_ELSEWHERE:
-        return (
-            "A pooler in transaction mode mixes up the driver's prepared statements: use the "
-            'method "datasource", pool by session, or set max_prepared_statements in PgBouncer '
-            "1.21 or newer."
-        )
-    return said
 
 
 def raise_database_error(sqlstate: str | None, message: str, hint: str | None) -> NoReturn:

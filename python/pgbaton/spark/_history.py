@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import astuple
 from datetime import datetime
+from enum import Enum
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -22,7 +23,7 @@ from pyspark.sql.types import (
 )
 
 from pgbaton.client import Client
-from pgbaton.spark import _jdbc
+from pgbaton.spark import _databases, _jdbc
 from pgbaton.spark._errors import plain_errors
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, IdRange
 from pgbaton.spark._reader import JobReader
@@ -51,7 +52,7 @@ BLOCKED = StructType(
 @plain_errors()
 def read_history(
     spark: SparkSession,
-    dsn: str,
+    dsn: str | Sequence[str],
     queue: str | None = None,
     *,
     partitions: int = DEFAULT_PARTITIONS,
@@ -61,7 +62,7 @@ def read_history(
     job_type: str | None = None,
     since: datetime | None = None,
     until: datetime | None = None,
-    dsn_read: str | None = None,
+    dsn_read: str | Sequence[str] | None = None,
 ) -> DataFrame:
     """The jobs that have ended, as in the view finished_jobs; payload and result are JSON text.
 
@@ -71,7 +72,8 @@ def read_history(
 
     Args:
         spark (SparkSession): where to.
-        dsn (str): connection string or URL of a role that is in pgbaton_monitor.
+        dsn (str | list[str]): connection string or URL of a role that is in pgbaton_monitor.
+            With a list, all are read, and the column `database` has the index of each.
         queue (str): which queue; default all.
         partitions (int): into how many ranges; each takes a connection while it is read.
         snapshot (Snapshot): the moment to read at, of `snapshot(dsn)`; default when it is read.
@@ -81,13 +83,16 @@ def read_history(
         job_type (str): only jobs of this type.
         since (datetime): only jobs that ended then or later; in UTC if it has no time zone.
         until (datetime): only jobs that ended before that.
-        dsn_read (str): where to read instead, for example a standby; it may be behind.
+        dsn_read (str | list[str]): where to read instead, for example a standby; it may be behind.
 
     Raises:
         ValueError: no partitions, or a column that is not there.
         UnknownQueue: there is no such queue.
     """
-    options = {"dsn": dsn, "partitions": str(partitions)}
+    sources = _databases.read_from(dsn, dsn_read)
+    if snapshot is not None and len(sources) > 1:
+        raise ValueError("snapshot needs a single dsn: it belongs to one database")
+    options = {"partitions": str(partitions)}
     if queue is not None:
         options["queue"] = queue
     if snapshot is not None:
@@ -96,11 +101,13 @@ def read_history(
         options["state"] = json.dumps([state])
     if job_type is not None:
         options["job_type"] = job_type
-    if dsn_read is not None:
-        options["dsn_read"] = dsn_read
     if columns is not None:
         options["columns"] = json.dumps(list(columns))
     options |= {n: at.isoformat() for n, at in (("since", since), ("until", until)) if at}
+    return _databases.combined(dsn, (_history(spark, {**options, "dsn": s}) for s in sources))
+
+
+def _history(spark: SparkSession, options: dict[str, str]) -> DataFrame:
     schema = JobReader.default_schema(options)
     reader = JobReader(options, schema)
     ranges = reader.partitions()
@@ -114,7 +121,11 @@ def read_history(
 
 @plain_errors()
 def read_blocked(
-    spark: SparkSession, dsn: str, queue: str | None = None, *, dsn_read: str | None = None
+    spark: SparkSession,
+    dsn: str | Sequence[str],
+    queue: str | None = None,
+    *,
+    dsn_read: str | Sequence[str] | None = None,
 ) -> DataFrame:
     """The keys that a failed job holds, or one that waits to be retried, as blocked_keys has them.
 
@@ -122,21 +133,29 @@ def read_blocked(
 
     Args:
         spark (SparkSession): where to.
-        dsn (str): connection string or URL of a role that is in pgbaton_operator.
+        dsn (str | list[str]): connection string or URL of a role that is in pgbaton_operator.
+            With a list, all are read, and the column `database` has the index of each.
         queue (str): which queue; default all.
-        dsn_read (str): where to read instead, for example a standby; it may be behind.
+        dsn_read (str | list[str]): where to read instead, for example a standby; it may be behind.
 
     Raises:
         UnknownQueue: there is no such queue.
     """
-    with Client(dsn_read or dsn) as client:
-        rows = [astuple(key) for key in client.blocked_keys(queue)]
+    sources = _databases.read_from(dsn, dsn_read)
+    return _databases.combined(dsn, (_blocked(spark, source, queue) for source in sources))
+
+
+def _blocked(spark: SparkSession, dsn: str, queue: str | None) -> DataFrame:
+    with Client(dsn) as client:
+        keys = client.blocked_keys(queue)
+    # Without Arrow, rows are pickled for the JVM, which cannot read an enum.
+    rows = [[v.value if isinstance(v, Enum) else v for v in astuple(key)] for key in keys]
     return spark.createDataFrame(rows, BLOCKED)
 
 
 def _has_jdbc(spark: SparkSession, reader: JobReader) -> bool:
     """Whether Spark can read through JDBC; says it in one line if not."""
-    obstacle = reader.target.jdbc_obstacle() or _jdbc.load_driver(spark)
+    obstacle = _jdbc.obstacle(spark, reader.target)
     if obstacle is not None:
         print(f"pgbaton: reading through psycopg: {obstacle}", file=sys.stderr)
     return obstacle is None
@@ -145,7 +164,7 @@ def _has_jdbc(spark: SparkSession, reader: JobReader) -> bool:
 def _through_jdbc(
     spark: SparkSession, reader: JobReader, schema: StructType, ranges: list[IdRange]
 ) -> DataFrame:
-    properties = _jdbc.options(reader.target)
+    properties = _jdbc.options(reader.target) | _jdbc.UNPREPARED
     # Pushed, texts would be compared by the collation of the database, and instants written in a
     # time zone that is not always the connection's.
     properties["pushDownPredicate"] = "false"

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+import re
 from pathlib import Path
-from typing import Any, NoReturn
 
 from py4j.protocol import Py4JError, Py4JJavaError
 from pyspark.errors import PySparkException
@@ -13,7 +12,7 @@ from pyspark.sql import DataFrame, SparkSession
 
 from pgbaton._debian import jdbc_jar
 from pgbaton.spark._dsn import Target
-from pgbaton.spark._errors import hint_for, in_our_words, raise_database_error
+from pgbaton.spark._errors import Place, Refusal, RowRefused, in_our_words
 
 DRIVER = "org.postgresql.Driver"
 COORDINATES = "org.postgresql:postgresql:42.7.14"
@@ -24,6 +23,32 @@ HOW_TO_GET_ONE = (
 # How many rows are sent at once. A statement has at most 128 of them; in drivers newer than June
 # 2026 (pull request 4207 of pgjdbc) all.
 BATCH_SIZE = "1024"
+# Named prepared statements fail behind a pooler in transaction mode.
+UNPREPARED = {"prepareThreshold": "0"}
+# How the view spark_inbox names a bad row.
+BAD_ROW = re.compile(r"(.*) \(SQLSTATE (\w{5}), row (\d+) of partition (\d+)\)", re.DOTALL)
+
+
+def obstacle(spark: SparkSession, target: Target) -> str | None:
+    """Why this session cannot reach the database through JDBC; None if a connection succeeds."""
+    if found := target.jdbc_obstacle() or load_driver(spark):
+        return found
+    java = spark._jvm.java
+    driver = java.lang.Thread.currentThread().getContextClassLoader().loadClass(DRIVER)
+    login = java.util.Properties()
+    login.setProperty("user", target.user)
+    if target.password:
+        login.setProperty("password", target.password)
+    try:
+        driver.newInstance().connect(target.jdbc_url(), login).close()
+    except Py4JJavaError as error:
+        refusal = _refusal(error)
+        if refusal and refusal.sqlstate.startswith("53"):
+            return None  # no free connection at the moment, which is no fault of the DSN
+        settings = ", ".join(sorted(target.options))
+        said = error.java_exception.getMessage()
+        return f"JDBC cannot connect with {settings or 'this DSN'}: {said}"
+    return None
 
 
 def load_driver(spark: SparkSession) -> str | None:
@@ -80,15 +105,16 @@ def find_jar() -> Path | None:
     return jdbc_jar()
 
 
-def write(rows: DataFrame, target: Target) -> None:
-    writer = _configured(rows.write.format("jdbc"), target)
+def write(rows: DataFrame, target: Target, view: str, batch_size: str = BATCH_SIZE) -> None:
+    """Appends to a view; raises RowRefused with what the database said, without Java's stack."""
+    given = options(target) | {"dbtable": f"pgbaton.{view}", "batchsize": batch_size}
+    given |= UNPREPARED
     try:
-        writer.option("dbtable", "pgbaton.enqueue_inbox").mode("append").save()
-    except Py4JJavaError as error:
-        _raise_as_ours(error)
-    except PySparkException as error:
-        first_line = str(error).splitlines()[0]
-        raise RuntimeError(f"Spark did not write the jobs: {first_line}") from None
+        rows.write.format("jdbc").options(**given).mode("append").save()
+    except (Py4JJavaError, PySparkException) as error:
+        if refusal := _refusal(error):
+            raise RowRefused(refusal) from None
+        raise
 
 
 def jdbc_options(dsn: str) -> dict[str, str]:
@@ -107,8 +133,8 @@ def jdbc_options(dsn: str) -> dict[str, str]:
         ValueError: JDBC cannot reach it, for example through a unix socket.
     """
     target = Target.resolve(dsn)
-    if obstacle := target.jdbc_obstacle():
-        raise ValueError(obstacle)
+    if reason := target.jdbc_obstacle():
+        raise ValueError(reason)
     return options(target)
 
 
@@ -127,25 +153,23 @@ def options(target: Target) -> dict[str, str]:
     return found
 
 
-def _configured(way: Any, target: Target) -> Any:
-    return way.options(**options(target))
-
-
-def _raise_as_ours(error: Py4JJavaError) -> NoReturn:
-    """What the database said, without Java's stack and without the rows that Spark prints."""
-    for cause in _causes(error):
+def _refusal(error: Py4JJavaError | PySparkException) -> Refusal | None:
+    cause = getattr(error, "java_exception", None) or getattr(error, "_origin", None)
+    while cause is not None:
         if cause.getClass().getName() == "org.postgresql.util.PSQLException":
             said = cause.getServerErrorMessage()
-            message = said.getMessage() if said else cause.getMessage()
-            hint = said.getHint() if said else None
-            state = cause.getSQLState()
-            raise_database_error(state, in_our_words(state, message), hint_for(state, hint))
-    first_line = (error.java_exception.getMessage() or str(error)).splitlines()[0]
-    raise RuntimeError(f"Spark did not write the jobs: {first_line}") from None
-
-
-def _causes(error: Py4JJavaError) -> Iterator[Any]:
-    cause = error.java_exception
-    while cause is not None:
-        yield cause
+            message, hint = (said or cause).getMessage(), said and said.getHint()
+            state = cause.getSQLState() or ""
+            return _bad_row(message, hint) or Refusal(state, in_our_words(state, message), hint)
         cause = cause.getCause()
+    # Spark Connect passes on the text alone.
+    return _bad_row(str(error).partition("ERROR: ")[2].partition("\n")[0], None)
+
+
+def _bad_row(text: str, hint: str | None) -> Refusal | None:
+    found = BAD_ROW.match(text)
+    if found is None:
+        return None
+    message, state, row, part = found.groups()
+    place = Place(int(row), int(part))
+    return Refusal(state, in_our_words(state, message), hint, place).unnumbered()

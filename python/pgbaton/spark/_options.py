@@ -26,7 +26,6 @@ class Option:
     default: str
     uses: tuple[Use, ...]
     meaning: str
-    is_internal: bool = False
 
 
 OPTIONS = (
@@ -50,7 +49,7 @@ OPTIONS = (
     Option("on_bad_rows", "fail", BOTH_WRITES, "fail, or aside: enqueue the others"),
     Option("bad_rows_queue", "", BOTH_WRITES, "where rows go that are put aside: a standard queue"),
     Option("bad_rows_table", "", BOTH_WRITES, "or a table of the same database"),
-    Option("micro_batch", "false", ("write",), "", is_internal=True),
+    Option("on_changed_batch", "fail", ("writeStream",), "fail, or skip a replay with other rows"),
 )
 
 
@@ -82,11 +81,11 @@ def refuse_path(given: Mapping[str, str]) -> None:
 
 def _advice(name: str, known: Mapping[str, str], use: Use) -> str:
     names = {option.name.lower(): option for option in OPTIONS if option.name.lower() not in known}
-    if name in names and not names[name].is_internal:
+    if name in names:
         return f"it is one of {' and '.join(names[name].uses)}"
     if near := get_close_matches(name, known, 1):
         return f'did you mean "{known[near[0]]}"?'
-    public = [o.name for o in OPTIONS if use in o.uses and not o.is_internal]
+    public = [o.name for o in OPTIONS if use in o.uses]
     return f"there are {', '.join(public)}"
 
 
@@ -117,6 +116,11 @@ def one_of(options: Mapping[str, str], name: str, values: tuple[str, ...]) -> st
     if given not in values:
         raise ValueError(f"option {name} is {given}: pass {', '.join(values)}")
     return given
+
+
+def compares_batches(options: Mapping[str, str]) -> bool:
+    """Whether a micro-batch that is replayed with different rows stops its stream."""
+    return one_of(options, "on_changed_batch", ("fail", "skip")) == "fail"
 
 
 def read_dsn(options: Mapping[str, str]) -> str:
@@ -168,8 +172,7 @@ def table() -> str:
     head = ("option", "default", *ALL_USES, "says")
     lines = [" | ".join(head), "|".join(["---", "---", *[":-:"] * len(ALL_USES), "---"])]
     for option in OPTIONS:
-        if not option.is_internal:
-            marks = ["x" if use in option.uses else "" for use in ALL_USES]
-            cells = [f"`{option.name}`", option.default, *marks, option.meaning]
-            lines.append(" | ".join(cells))
+        marks = ["x" if use in option.uses else "" for use in ALL_USES]
+        cells = [f"`{option.name}`", option.default, *marks, option.meaning]
+        lines.append(" | ".join(cells))
     return "\n".join(f"| {line} |" for line in lines)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from pyspark.sql.datasource import InputPartition
+from pgbaton.spark._compat import InputPartition
 
 # What a cluster may open at once unless it is told otherwise.
 DEFAULT_PARTITIONS = 8

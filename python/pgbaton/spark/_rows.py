@@ -1,4 +1,4 @@
-"""Turns a DataFrame into rows of the view enqueue_inbox."""
+"""The columns of jobs, from a DataFrame and the arguments of `enqueue`."""
 
 from __future__ import annotations
 
@@ -20,18 +20,19 @@ from pyspark.sql.types import (
     StringType,
     StructType,
     TimestampType,
-    VariantType,
 )
+
+from pgbaton.spark._compat import VariantType, error_condition
 
 ColumnOrName: TypeAlias = Column | str
 
-STRIPES = 256
 # Types of which Spark makes the text in a map's key that it makes elsewhere.
 KEYS_OF_JSON = (StringType, NumericType, BooleanType)
 ON_FAILED = ("wait", "cancel", "run")
 INTEGERS = range(-(2**31), 2**31)
 ROW = "__pgbaton_row"
-KEY = "__pgbaton_key"
+TIE = "__pgbaton_tie"
+PREFIX = "__pgbaton_"
 JSON_OPTIONS = {
     "ignoreNullFields": "false",
     "timeZone": "UTC",
@@ -45,7 +46,7 @@ class Wanted:
     """Which columns of a DataFrame become what of a job, as `enqueue` was told."""
 
     payload: ColumnOrName | Sequence[str] | None = None
-    key: ColumnOrName | None = None
+    key: ColumnOrName | Sequence[ColumnOrName] | None = None
     order_by: ColumnOrName | Sequence[ColumnOrName] | None = None
     priority: int | ColumnOrName | None = None
     job_type: ColumnOrName | None = None
@@ -56,58 +57,74 @@ class Wanted:
     on_failed: str | Column = "wait"
 
 
-def job_rows(df: DataFrame, wanted: Wanted, partitions: int, is_repeatable: bool) -> DataFrame:
-    """The columns of jobs that are wanted, row by row in the order in which to send them.
+@dataclass(frozen=True)
+class JobRows:
+    """A DataFrame in which the columns of each job are computed, but not yet partitioned."""
 
-    Which rows share a partition depends, if it is to be repeatable, on what is in them alone.
+    frame: DataFrame
+    names: list[str]
+    order: list[Column]  # total within a partition
+
+    def column(self, name: str) -> Column:
+        return F.col(PREFIX + name)
+
+    def columns(self) -> list[Column]:
+        return [self.column(name).alias(name) for name in self.names]
+
+
+def job_rows(df: DataFrame, wanted: Wanted) -> JobRows:
+    """Evaluates each of the caller's expressions once, before rows are partitioned and sorted.
+
+    Afterwards, a window function would sort them again and a random key would change.
     """
     columns = _columns(df, wanted)
+    computed = [column.alias(PREFIX + name) for name, column in columns.items()]
+    position = F.monotonically_increasing_id()
     if wanted.key is None:
         if wanted.order_by is not None:
             raise ValueError("order_by needs a key: only jobs of one key have an order")
-        rows = df.select(*columns)
-        if wanted.dedup is not None:
-            return rows.repartition(partitions, F.coalesce("dedup_id", "payload"))
-        return (
-            rows.repartition(partitions, "payload") if is_repeatable else rows.coalesce(partitions)
-        )
-
-    # Computed once: a key that is made by chance would be another one the second time.
-    keyed = df.withColumn(KEY, _typed(df, "key", wanted.key, None).cast("string"))
-    rows = _in_order(keyed, _order(df, wanted.order_by), partitions)
-    return rows.select(*columns, F.col(KEY).alias("singleton_key"))
+        return JobRows(df.select(*computed).withColumn(ROW, position), list(columns), [F.col(ROW)])
+    # TIE orders the rows that a generator such as explode makes of one row.
+    frame = df.withColumn(ROW, position).select("*", *computed).withColumn(TIE, position)
+    key = F.col(PREFIX + "singleton_key").cast("binary")  # whatever the collation
+    order = [key, *_order(df, wanted.order_by), F.col(ROW), F.col(TIE)]
+    return JobRows(frame, list(columns), order)
 
 
-def has_text_payload(df: DataFrame, wanted: Wanted) -> bool:
-    """Whether the payload is a text of the caller's, which may be no JSON."""
-    if not isinstance(wanted.payload, str | Column):
-        return False
-    return isinstance(_type_of(df, _existing(df, wanted.payload)), StringType)
-
-
-def _columns(df: DataFrame, wanted: Wanted) -> list[Column]:
-    columns = [_payload(df, wanted.payload).alias("payload")]
+def _columns(df: DataFrame, wanted: Wanted) -> dict[str, Column]:
+    columns = {"payload": _payload(df, wanted.payload)}
     if isinstance(wanted.priority, int):
         if wanted.priority not in INTEGERS:
             raise ValueError(f"priority is {wanted.priority}, which is out of range for an integer")
-        columns.append(F.lit(wanted.priority).cast("bigint").alias("priority"))
+        columns["priority"] = F.lit(wanted.priority).cast("bigint")
     elif wanted.priority is not None:
-        priority = _typed(df, "priority", wanted.priority, IntegralType)
-        columns.append(priority.cast("bigint").alias("priority"))
+        columns["priority"] = _typed(df, "priority", wanted.priority, IntegralType).cast("bigint")
     if wanted.job_type is not None:
-        columns.append(_typed(df, "job_type", wanted.job_type, StringType).alias("job_type"))
+        columns["job_type"] = _typed(df, "job_type", wanted.job_type, StringType)
     if wanted.tags is not None:
-        columns.append(_tags(df, wanted.tags).alias("tags"))
+        columns["tags"] = _tags(df, wanted.tags)
     if wanted.run_at is not None:
-        columns.append(_typed(df, "run_at", wanted.run_at, TimestampType).alias("run_at"))
+        columns["run_at"] = _typed(df, "run_at", wanted.run_at, TimestampType)
     if wanted.dedup is not None:
-        columns.append(_typed(df, "dedup", wanted.dedup, None).cast("string").alias("dedup_id"))
-    return columns + _waits(df, wanted.after, wanted.on_failed)
+        columns["dedup_id"] = _typed(df, "dedup", wanted.dedup, None).cast("string")
+    columns |= _waits(df, wanted.after, wanted.on_failed)
+    if wanted.key is not None:
+        columns["singleton_key"] = _key(df, wanted.key)
+    return columns
+
+
+def _key(df: DataFrame, key: ColumnOrName | Sequence[ColumnOrName]) -> Column:
+    """The text of one column, or a JSON array of the texts of several."""
+    given = key if isinstance(key, Sequence) and not isinstance(key, str) else [key]
+    texts = [_typed(df, "key", column, None).cast("string") for column in given]
+    if not texts:
+        raise ValueError("key is an empty list: pass at least one column")
+    return texts[0] if len(texts) == 1 else F.to_json(F.array(*texts))
 
 
 def _waits(
     df: DataFrame, after: Sequence[int] | ColumnOrName | None, on_failed: str | Column
-) -> list[Column]:
+) -> dict[str, Column]:
     """For which jobs a row waits; on_failed is null where it waits for none."""
     if isinstance(on_failed, str) and on_failed not in ON_FAILED:
         raise ValueError(
@@ -115,16 +132,16 @@ def _waits(
         )
     if after is None:
         if isinstance(on_failed, str) and on_failed == "wait":
-            return []
+            return {}
         raise ValueError("on_failed needs after: the jobs for which a row waits")
     ids = _ids(df, after)
     if isinstance(on_failed, Column):
         said = _typed(df, "on_failed", on_failed, StringType)
     elif on_failed == "wait":
-        return [ids.alias("after")]
+        return {"after": ids}
     else:
         said = F.lit(on_failed)
-    return [ids.alias("after"), F.when(F.size(ids) > 0, said).alias("on_failed")]
+    return {"after": ids, "on_failed": F.when(F.size(ids) > 0, said)}
 
 
 def _ids(df: DataFrame, after: Sequence[int] | ColumnOrName) -> Column:
@@ -137,37 +154,6 @@ def _ids(df: DataFrame, after: Sequence[int] | ColumnOrName) -> Column:
     raise ValueError(
         f"after is a column of {kind.simpleString()}: pass one of array<bigint>, or a list of ids"
     )
-
-
-def _in_order(df: DataFrame, order: list[Column], partitions: int) -> DataFrame:
-    """The rows of a key in one partition, sorted.
-
-    The database locks a key until the transaction ends. Partitions share no key, so they never
-    wait for each other; sorted by key, as every producer locks, concurrent writes cannot deadlock.
-    """
-    # The number of the row is taken before the shuffle: where it stood in the DataFrame.
-    marked = df.withColumn(ROW, F.monotonically_increasing_id())
-    parts = min(partitions, STRIPES)
-    # Of 256 stripes to a few partitions a hash would give some twice as many as others.
-    part = F.shiftright(stripe(F.col(KEY)) * parts, 8)
-    by_bytes = F.col(KEY).cast("binary")  # whatever the collation of the column
-    return marked.repartitionById(parts, part).sortWithinPartitions(by_bytes, *order, ROW)
-
-
-def stripe(key: Column) -> Column:
-    """pgbaton._key_stripe(key): the first byte of the sha256 of the UTF-8 text."""
-    first, second = (_hexadecimal_digit(_sha256(key), at) for at in (1, 2))
-    return first * 16 + second
-
-
-def _sha256(key: Column) -> Column:
-    """In hexadecimal digits; no key counts as an empty one."""
-    return F.sha2(F.coalesce(key, F.lit("")), 256)
-
-
-def _hexadecimal_digit(text: Column, at: int) -> Column:
-    """Its value; conv would make a text of it."""
-    return F.instr(F.lit("123456789abcdef"), F.substring(text, at, 1))
 
 
 def _payload(df: DataFrame, payload: ColumnOrName | Sequence[str] | None) -> Column:
@@ -291,7 +277,7 @@ def _or_no_such_column(df: DataFrame, analyse: Callable[[], DataFrame]) -> None:
     try:
         _ = analyse().schema  # Spark Connect analyses nothing before
     except AnalysisException as error:
-        if not (error.getCondition() or "").startswith("UNRESOLVED_COLUMN"):
+        if not error_condition(error).startswith("UNRESOLVED_COLUMN"):
             raise
         name = (error.getMessageParameters() or {})["objectName"]
         raise _no_such_column(df, name.strip("`")) from None

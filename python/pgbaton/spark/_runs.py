@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
@@ -13,6 +13,7 @@ from psycopg import sql
 from psycopg.rows import dict_row
 from pyspark.sql import DataFrame, SparkSession
 
+from pgbaton.spark import _databases
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import plain_errors
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, IdRange, check_partitions
@@ -57,14 +58,17 @@ class RunReport:
     """From claim to end: what 95 of 100 completed jobs do not exceed; None without any."""
     errors: list[ErrorCount]
     """Why jobs failed, the most frequent first, 20 at most."""
+    database: int = 0
+    """The index of the database in a list of DSNs."""
 
 
 @plain_errors()
-def run_report(dsn: str, run_id: str) -> list[RunReport]:
+def run_report(dsn: str | Sequence[str], run_id: str) -> list[RunReport]:
     """How far a run is: jobs by state, errors of those that failed, how long they took.
 
     Args:
-        dsn (str): connection string or URL of a role that is in pgbaton_producer.
+        dsn (str | list[str]): connection string or URL of a role that is in pgbaton_producer.
+            With a list, all are read, and `database` has the index of each.
         run_id (str): the run, as `Enqueued.run_id` has it; of a micro-batch "stream_id:number".
 
     Returns:
@@ -73,13 +77,20 @@ def run_report(dsn: str, run_id: str) -> list[RunReport]:
     Raises:
         psycopg.errors.UndefinedObject: there is no such run.
     """
+    dsns = enumerate(_databases.listed(dsn))
+    return [report for number, each in dsns for report in _reports(each, run_id, number)]
+
+
+def _reports(dsn: str, run_id: str, database: int) -> list[RunReport]:
     with (
         Target.resolve(dsn).connect() as connection,
         # The text of an interval depends on IntervalStyle.
         connection.cursor(binary=True, row_factory=dict_row) as cursor,
     ):
         rows = cursor.execute("select * from pgbaton.spark_report(%s)", [run_id]).fetchall()
-    return [RunReport(**{**row, "errors": _errors(row["errors"])}) for row in rows]
+    return [
+        RunReport(**{**row, "errors": _errors(row["errors"])}, database=database) for row in rows
+    ]
 
 
 def _errors(found: list[dict[str, Any]]) -> list[ErrorCount]:
@@ -89,7 +100,7 @@ def _errors(found: list[dict[str, Any]]) -> list[ErrorCount]:
 @plain_errors()
 def wait(
     spark: SparkSession,
-    dsn: str,
+    dsn: str | Sequence[str],
     run_id: str,
     *,
     timeout: timedelta | None = None,
@@ -102,7 +113,8 @@ def wait(
 
     Args:
         spark (SparkSession): where to.
-        dsn (str): connection string or URL of a role that is in pgbaton_producer.
+        dsn (str | list[str]): connection string or URL of a role that is in pgbaton_producer.
+            With a list, all are read, and `database` has the index of each.
         run_id (str): the run, as `Enqueued.run_id` has it.
         timeout (timedelta): how long to wait; default as long as it takes. Zero looks once.
         partitions (int): how many tasks read the outcomes side by side, at most.
@@ -116,27 +128,32 @@ def wait(
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
     check_partitions(partitions)
-    target = Target.resolve(dsn)
     deadline = None if timeout is None else time.monotonic() + timeout.total_seconds()
-    while _paused_until_ended(target, run_id, deadline):
-        pass  # what failed meanwhile may have been retried
-    return _outcomes(spark, target, run_id, partitions)
+    for target in map(Target.resolve, _databases.listed(dsn)):
+        while _paused_until_ended(target, run_id, deadline):
+            pass  # what failed meanwhile may have been retried
+    return outcomes(spark, dsn, run_id, partitions=partitions)
 
 
 @plain_errors()
 def outcomes(
-    spark: SparkSession, dsn: str, run_id: str, *, partitions: int = DEFAULT_PARTITIONS
+    spark: SparkSession,
+    dsn: str | Sequence[str],
+    run_id: str,
+    *,
+    partitions: int = DEFAULT_PARTITIONS,
 ) -> DataFrame:
     """What has become of the jobs of a run so far, also of those that have not ended.
 
     Args:
         spark (SparkSession): where to.
-        dsn (str): connection string or URL of a role that is in pgbaton_producer.
+        dsn (str | list[str]): connection string or URL of a role that is in pgbaton_producer.
+            With a list, all are read, and `database` has the index of each.
         run_id (str): the run, as `Enqueued.run_id` has it.
         partitions (int): how many tasks read side by side, at most.
 
     Returns:
-        DataFrame: one row for each job: id, queue, part (0 with method "datasource"),
+        DataFrame: one row for each job: id, queue, part (0 unless sent to enqueue_inbox),
         singleton_key, payload, state, resolution, attempt, claimed_at, ended_at, last_error,
         result. Every action reads anew. A state that is null: the job is gone.
 
@@ -145,7 +162,8 @@ def outcomes(
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
     check_partitions(partitions)
-    return _outcomes(spark, Target.resolve(dsn), run_id, partitions)
+    targets = map(Target.resolve, _databases.listed(dsn))
+    return _databases.combined(dsn, (_outcomes(spark, t, run_id, partitions) for t in targets))
 
 
 def _outcomes(spark: SparkSession, target: Target, run_id: str, partitions: int) -> DataFrame:

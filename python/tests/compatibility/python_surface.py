@@ -40,7 +40,7 @@ def spark_options() -> Surface:
     """The options of format("pgbaton"); loaded by path, because the package imports PySpark."""
     surface: Surface = {}
     for option in runpy.run_path(str(PACKAGE / "spark" / "_options.py"))["OPTIONS"]:
-        for use in () if option.is_internal else option.uses:
+        for use in option.uses:
             required = option.default == "required" or (
                 option.default.endswith("required to write") and use.startswith("write")
             )

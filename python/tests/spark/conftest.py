@@ -14,7 +14,7 @@ import pytest
 from pyspark.sql import SparkSession
 
 from pgbaton.demo._java import java_for_spark
-from pgbaton.spark import _jdbc
+from pgbaton.spark import _jdbc, _progress
 
 # Most of these JVMs live too short to be worth compiling for, or collecting on several cores.
 JAVA_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
@@ -75,6 +75,12 @@ def spark() -> Iterator[SparkSession]:
         )
         yield session
         session.stop()
+
+
+@pytest.fixture(autouse=True)
+def no_progress_lines(monkeypatch: pytest.MonkeyPatch) -> None:
+    """What a call prints must not depend on how busy the machine is."""
+    monkeypatch.setattr(_progress, "INTERVAL_SECONDS", 3600)
 
 
 @pytest.fixture(params=["jdbc", "datasource"])

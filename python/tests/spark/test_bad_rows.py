@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import re
-from functools import reduce
-from operator import or_
 from pathlib import Path
 from typing import Any
 
@@ -12,9 +10,10 @@ import psycopg
 import pytest
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
+from sampling import sampled
 
-from pgbaton.errors import PayloadTooLarge, UnknownQueue
-from pgbaton.spark import _enqueue, enqueue, foreach_batch, register
+from pgbaton.errors import UnknownQueue
+from pgbaton.spark import enqueue, foreach_batch, register
 
 Conn = psycopg.Connection[Any]
 # What PostgreSQL takes and Spark has doubts about, or the other way round.
@@ -128,52 +127,24 @@ def test_all_that_the_database_refuses_goes_aside_with_its_reason(
         assert any(message in reason for reason in reasons), message
 
 
-def test_jdbc_has_them_judged_before_the_first_commit(
-    spark: SparkSession, dsn: str, conn: Conn, queues: None
-) -> None:
-    rows = odd_rows(spark)
-    doubts = reduce(or_, _enqueue._doubts(rows, is_text=True))
-    numbers = sorted(n for (n,) in rows.where(doubts).select("n").collect())
-    assert numbers == [2 * n for n in range(len(REFUSED) - 1)]  # a deep one is found when written
-    given: dict[str, Any] = {
-        "payload": "payload", "key": "k", "method": "jdbc", "partitions": 2,
-    }  # fmt: skip
-    for name, said in (
-        ("run_at", "1 to 9999"),
-        ("dedup", "dedup_id is empty"),
-        ("payload", "deep"),
-    ):
-        df = rows.selectExpr(
-            "'{}' as payload", "n", "concat('k', n) k", f"{name.replace('dedup', 'dedup_id')} as x"
+@pytest.mark.sample(3)
+@pytest.mark.parametrize(
+    "case", [c for c in REFUSED if c[3] != "without after"], ids=lambda c: c[3]
+)
+def test_jdbc_names_the_row_that_the_database_refuses(spark, dsn, conn, queues, case):
+    name, bad, good, message = case
+    given = {"after": [1]} if name == "on_failed" else {}
+    conn.execute("select pgbaton.enqueue_job('orders', singleton_key => 'parent')")
+    argument = {"dedup_id": "dedup", "singleton_key": "key"}.get(name, name)
+    given[argument] = F.expr(f"if(n = 2, {bad}, {good})")
+    with pytest.raises(psycopg.Error, match=message) as refusal:
+        enqueue(
+            spark.range(0, 4, 1, 1).toDF("n"), dsn, "mail", method="jdbc", partitions=1, **given
         )
-        with pytest.raises(psycopg.Error, match=f"(?s){said}.*row \\d+ of partition [01], key 'k"):
-            enqueue(df, dsn, "orders", **{**given, name: "x"})
-        assert name == "payload" or payloads(conn, "orders") == []
-
-
-def test_more_rows_of_which_spark_has_doubts_than_are_looked_at_at_once(
-    spark: SparkSession, dsn: str, conn: Conn, queues: None, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(_enqueue, "MOST_DOUBTFUL", 2)
-    fine = spark.range(7).select(F.lit("1e1000").alias("p"))
-    assert enqueue(fine, dsn, "mail", payload="p", method="jdbc").inserted == 7
-    one_bad = fine.coalesce(1).union(spark.createDataFrame([("1e4000",)], "p string"))
-    with pytest.raises(PayloadTooLarge, match="row 8 of partition 0, payload '1e4000'"):
-        enqueue(one_bad, dsn, "mail", payload="p", method="jdbc", partitions=1)
-    assert len(payloads(conn, "mail")) == 7
-
-
-def test_half_of_an_escaped_pair_is_found_among_whole_ones(
-    spark: SparkSession, dsn: str, conn: Conn, queues: None
-) -> None:
-    pair, first, second = r"\ud83d\ude00", r"\uD83D", r"\uDE00"
-    for odd in (f"{second}{first}", f"{first}{pair}", f"{pair}{second}", rf"\\ud83d{second}"):
-        df = spark.createDataFrame([(f'"{pair}"',), (f'"{odd}"',)], "p string").coalesce(1)
-        with pytest.raises(psycopg.DataError, match="row 2 of partition 0"):
-            enqueue(df, dsn, "mail", payload="p", method="jdbc", partitions=1)
-    texts = [f'"{pair}{pair}"', r'"\\ud83d"', r'"\\\ud83d\ude00"']
-    df = spark.createDataFrame([(text,) for text in texts], "p string")
-    assert enqueue(df, dsn, "mail", payload="p", method="jdbc").inserted == 3
+    assert re.search(
+        rf"\(row {'[14]' if argument == 'key' else 3} of partition 0", str(refusal.value)
+    )
+    assert payloads(conn, "mail") == []
 
 
 def test_spark_and_the_database_need_not_agree_about_json(
@@ -181,7 +152,7 @@ def test_spark_and_the_database_need_not_agree_about_json(
 ) -> None:
     fine = spark.createDataFrame([(text,) for text in FINE], "p string")
     assert enqueue(fine, dsn, "mail", payload="p").inserted == len(FINE)
-    for text in BAD:
+    for text in sampled(BAD, 3, method):
         with pytest.raises(psycopg.DataError, match="row 2 of partition 0"):
             enqueue(
                 spark.createDataFrame([("1",), (text,)], "p string").coalesce(1),
@@ -278,6 +249,17 @@ def test_nothing_is_put_into_a_table_when_the_run_fails(
         enqueue(large, dsn, "mail", bad_rows_table="public.rejects", **options)
     assert rejects(conn) == []
     assert payloads(conn, "mail") == []
+
+
+@pytest.mark.parametrize("place", [{"bad_rows_queue": "aside"}, {"bad_rows_table": "re%sjects"}])
+def test_two_queues_share_a_run_id_and_a_place_for_bad_rows(spark, dsn, conn, aside, place):
+    conn.execute(REJECTS.replace("rejects", '"re%sjects"'))
+    df = spark.sql("select 'k' as k, explode(array('1', '{')) as p")
+    given = {"key": "k", "payload": "p", "run_id": "100%", "partitions": 1, **place}
+    done = [enqueue(df, dsn, q, on_bad_rows="aside", **given) for q in ("mail", "orders", "orders")]
+    assert [(d.inserted, d.aside) for d in done] == [(1, 1), (1, 1), (0, 0)]
+    [(in_table,)] = conn.execute('select count(*) from "re%sjects"')
+    assert in_table + len(payloads(conn, aside)) == 2
 
 
 def test_all_rows_bad_and_none(spark: SparkSession, dsn: str, conn: Conn, aside: str) -> None:

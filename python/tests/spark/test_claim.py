@@ -15,7 +15,8 @@ from pyspark.sql import functions as F
 
 from pgbaton.errors import UnknownQueue
 from pgbaton.spark import Settled, _claim, claim
-from pgbaton.spark._claim import Claim, _buckets
+from pgbaton.spark._buckets import id_buckets
+from pgbaton.spark._claim import Claim
 
 Conn = psycopg.Connection[Any]
 
@@ -173,11 +174,11 @@ def test_more_than_one_claim_can_hold(
 
 def test_buckets_are_parts_of_one_claim_each() -> None:
     tokens = {job_id: job_id // 40 for job_id in range(100)}
-    buckets = _buckets(tokens, 4)
+    buckets = id_buckets(tokens, 4)
     assert [(b.lease_token, b.first, b.last) for b in buckets] == [
         (0, 0, 24), (0, 25, 39), (1, 40, 64), (1, 65, 79), (2, 80, 99)
     ]  # fmt: skip
-    assert _buckets({}, 4) == []
+    assert id_buckets({}, 4) == []
 
 
 def test_what_failed_and_waits_is_not_lost(
@@ -194,6 +195,9 @@ def test_bad_calls_change_nothing(spark: SparkSession, dsn: str, conn: Conn, job
         claim(spark, dsn, "mail", 0)
     with pytest.raises(ValueError, match="partitions is 0"):
         claim(spark, dsn, "mail", 1, partitions=0)
+    for job_types in ([], [None]):
+        with pytest.raises(psycopg.errors.InvalidParameterValue):
+            claim(spark, dsn, "mail", 1, job_types=job_types)
     with pytest.raises(UnknownQueue):
         claim(spark, dsn, "nope", 1)
     with claim(spark, dsn, "mail", 2) as held:
@@ -235,3 +239,42 @@ def test_a_worker_needs_no_other_role(
             assert held.ack(held.jobs) == Settled(3, 0, 0)
     finally:
         conn.execute(f"drop role {role}")
+
+
+def test_key_batches_drain_a_backlog_in_one_round(spark, dsn, conn, jobs, monkeypatch):
+    monkeypatch.setattr(_claim, "STATEMENT_JOBS", 7)
+    with claim(spark, dsn, "orders", 10, key_batch_size=5, partitions=2) as held:
+        rows = held.jobs.withColumn("part", F.spark_partition_id()).collect()
+        assert [row["batch_position"] for row in rows] == [0, 1, 2] * 10
+        assert len({(row["singleton_key"], row["part"]) for row in rows}) == 10
+        assert {row["part"] for row in rows} == {0, 1}
+        assert held.ack(held.jobs.sortWithinPartitions(F.desc("id"))) == Settled(30, 0, 0)
+    assert states(conn, "orders") == {"completed": 30}
+
+
+def outcome(spark, *ids):
+    return spark.sql(f"select explode(array({', '.join(map(str, ids))})) as id, 'no' as error")
+
+
+def test_a_key_batch_is_settled_in_order_up_to_its_first_failure(spark, dsn, conn, jobs):
+    with claim(spark, dsn, "orders", 2, key_batch_size=3, partitions=1) as held:
+        first, second, third, *others = [row["id"] for row in held.jobs.collect()]
+        with pytest.raises(ValueError, match="ack that first"):
+            held.fail(outcome(spark, second))
+        assert held.ack(outcome(spark, first, third)) == Settled(1, 0, 0, out_of_order=1)
+        assert held.open_ids == {second, third, *others}
+        failed = held.fail(outcome(spark, second, third), retryable=False)
+        assert failed == Settled(1, 0, 0, out_of_order=1)
+        assert held.open_ids == set(others)
+        assert held.release() == 3
+    attempted = "select id, state::text from pgbaton.jobs where attempt > 0"
+    assert dict(conn.execute(attempted).fetchall()) == {first: "completed", second: "failed"}
+
+
+def test_cancelled_jobs_stop_whether_they_fail_or_stay_unsettled(spark, dsn, conn, jobs):
+    with claim(spark, dsn, "orders", 2) as held:
+        conn.execute("select pgbaton.cancel_jobs(null, %s::bigint[])", [list(held.open_ids)])
+        assert held.fail(outcome(spark, min(held.open_ids))) == Settled(1, 0, 0)
+    assert states(conn, "orders")["stopped"] == 2
+    with claim(spark, dsn, "orders", 100) as held:
+        assert len(held) == 10

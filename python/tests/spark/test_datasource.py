@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
@@ -191,6 +192,7 @@ def test_a_named_run_is_enqueued_once(
 
 
 # Refusals -----------------------------------------------------------------------------------------
+@pytest.mark.sample(4)
 @pytest.mark.parametrize(
     ("message", "select", "options"),
     [
@@ -249,6 +251,7 @@ def test_an_option_that_is_missing_and_overwrite(
     assert payloads(conn) == []
 
 
+@pytest.mark.sample(4)
 @pytest.mark.parametrize(
     ("message", "select"),
     [
@@ -361,7 +364,24 @@ def test_a_new_checkpoint_under_an_old_name_is_refused(
     assert conn.execute("select count(*) from pgbaton.spark_chunk").fetchone() == (0,)
 
 
-def test_a_micro_batch_into_a_second_queue_needs_another_stream_id(
+def test_a_batch_replayed_with_other_rows_stops_the_stream(spark, conn, sink, tmp_path):
+    folder, checkpoint = tmp_path / "orders", tmp_path / "checkpoint"
+    folder.mkdir()
+
+    def run(n):
+        (folder / "orders.json").write_text(json.dumps({"k": "a", "n": n}))
+        orders = spark.readStream.schema("k string, n int").json(str(folder))
+        stream = sink(orders).option("checkpointLocation", str(checkpoint))
+        stream.trigger(availableNow=True).start().awaitTermination()
+
+    run(0)
+    shutil.rmtree(checkpoint / "commits")
+    with pytest.raises(StreamingQueryException, match="replayed with different rows"):
+        run(1)
+    assert payloads(conn) == [{"k": "a", "n": 0}]
+
+
+def test_a_micro_batch_may_go_into_two_queues_under_one_stream_id(
     spark: SparkSession, dsn: str, conn: Conn, queues: None, tmp_path: Path
 ) -> None:
     conn.execute("select pgbaton.create_queue('even'), pgbaton.create_queue('odd')")
@@ -380,10 +400,9 @@ def test_a_micro_batch_into_a_second_queue_needs_another_stream_id(
         .trigger(availableNow=True)
         .start()
     )
-    with pytest.raises(StreamingQueryException, match=r'run "shared:0" was begun with other data'):
-        query.awaitTermination()
+    query.awaitTermination()
     counts = conn.execute("select queue, count(*) from pgbaton.live_jobs group by queue").fetchall()
-    assert counts == [("even", 2)]
+    assert sorted(counts) == [("even", 2), ("odd", 2)]
 
 
 def test_a_stream_needs_a_name(spark: SparkSession, dsn: str, queues: None, tmp_path: Path) -> None:

@@ -16,7 +16,6 @@ from pyspark.sql.types import IntegerType, StringType, StructField, StructType
 
 from pgbaton.errors import IncompatibleServer, KeyRequired, UnknownQueue
 from pgbaton.spark import _jdbc, enqueue
-from pgbaton.spark._rows import Wanted, job_rows, stripe
 
 Conn = psycopg.Connection[Any]
 Drain = Callable[[str], list[tuple[Any, ...]]]
@@ -43,6 +42,7 @@ def steps_by_key(worked: list[tuple[Any, ...]]) -> dict[str, list[int]]:
 
 
 # Order ------------------------------------------------------------------------------------------
+@pytest.mark.sample(2)
 @pytest.mark.parametrize("partitions", [1, 7])
 def test_jobs_of_a_key_keep_the_order_of_order_by(
     steps: DataFrame, dsn: str, drain: Drain, method: str, partitions: int
@@ -50,7 +50,7 @@ def test_jobs_of_a_key_keep_the_order_of_order_by(
     done = enqueue(steps, dsn, "orders", key="k", order_by="step", partitions=partitions)
     assert (done.inserted, done.deduped, done.already, done.method) == (3000, 0, 0, method)
     assert sum(part.inserted for part in done.parts) == 3000
-    assert 1 <= len(done.parts) <= (partitions if method == "jdbc" else 1)
+    assert len(done.parts) == 1
     expected = defaultdict(list)
     for row in steps.orderBy("step").collect():
         expected[row["k"]].append(row["step"])
@@ -86,63 +86,6 @@ def test_without_order_by_and_among_equals_the_rows_keep_their_order(
         df.selectExpr("k", "step + 1000 as step", "same"), dsn, "orders", key="k", order_by="same"
     )
     assert steps_by_key(drain("orders")) == {"a": list(range(2000))}
-
-
-def test_partitions_share_no_key_and_rows_are_sorted_by_key(steps: DataFrame) -> None:
-    rows = job_rows(steps, Wanted(key="k", order_by="step"), 4, is_repeatable=False)
-    seen = (
-        rows.select(F.col("singleton_key").alias("s"))
-        .rdd.mapPartitions(lambda part: [[row["s"] for row in part]])
-        .collect()
-    )
-    assert len(seen) == 4
-    assert all(part == sorted(part) for part in seen)
-    assert sum(len(set(part)) for part in seen) == len(set().union(*seen)) > 20
-
-
-@pytest.mark.parametrize(("partitions", "most"), [(8, 32), (7, 37), (256, 1)])
-def test_stripes_spread_evenly(spark: SparkSession, partitions: int, most: int) -> None:
-    df = spark.range(5000).selectExpr("nullif(concat('k', id), 'k7') as k", "id as payload")
-    rows = job_rows(df, Wanted(key="k"), partitions, is_repeatable=False)
-    placed = rows.select(
-        F.spark_partition_id().alias("part"), stripe(F.col("singleton_key")).alias("s")
-    ).distinct()
-    stripes = [row["s"] for row in placed.collect()]
-    assert sorted(stripes) == list(range(256))  # each in one partition
-    counts = [row["count"] for row in placed.groupBy("part").count().collect()]
-    assert len(counts) == partitions
-    assert max(counts) == most
-
-
-def test_the_rows_of_a_key_come_one_after_the_other(steps: DataFrame) -> None:
-    rows = job_rows(steps, Wanted(key="k", order_by="step"), 3, is_repeatable=False)
-    keys = [row["singleton_key"] for row in rows.select("singleton_key").collect()]
-    changes = sum(key != before for key, before in zip(keys[1:], keys, strict=False))
-    assert changes == len(set(keys)) - 1 == 39
-
-
-def test_the_stripe_is_the_one_of_the_database(spark: SparkSession, conn: Conn) -> None:
-    keys = ["a", "Zürich", "日本", "", " x ", "x" * 1000]
-    df = spark.createDataFrame([(key,) for key in keys], "k string")
-    ours = [row[0] for row in df.select(stripe(F.col("k"))).collect()]
-    theirs = conn.execute(
-        "select array_agg(pgbaton._key_stripe(k) order by n)"
-        " from unnest(%s::text[]) with ordinality as u (k, n)",
-        [keys],
-    ).fetchone()[0]
-    assert ours == theirs
-
-
-def test_lanes_are_there_before_the_partitions_write(
-    steps: DataFrame, dsn: str, conn: Conn, queues: None, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def write(rows: DataFrame, target: object) -> None:
-        assert conn.execute("select count(*) from pgbaton.lane").fetchone() == (3,)
-        raise RuntimeError("looked")
-
-    monkeypatch.setattr(_jdbc, "write", write)
-    with pytest.raises(RuntimeError, match="looked"):
-        enqueue(steps, dsn, "orders", key="k", priority=F.col("step") % 3)
 
 
 def test_two_calls_at_once_with_other_partitions_do_not_deadlock(
@@ -238,20 +181,6 @@ def test_a_key_may_be_any_value_and_null_where_no_order_is_needed(
     assert {job[0] for job in drain("mail")} == {"7", None}
 
 
-def test_a_pooler_that_mixes_up_prepared_statements_is_named(
-    steps: DataFrame, dsn: str, conn: Conn, queues: None
-) -> None:
-    conn.execute(
-        "create function public.pooled() returns trigger language plpgsql as $$ begin"
-        " raise 'prepared statement \"S_1\" already exists' using errcode = '42P05'; end $$;"
-        " create trigger pooled before insert on pgbaton.inbox_row"
-        " for each statement execute function public.pooled()"
-    )
-    with pytest.raises(psycopg.errors.DuplicatePreparedStatement, match="A pooler") as said:
-        enqueue(steps, dsn, "orders", key="k", method="jdbc")
-    assert "max_prepared_statements" in str(said.value)
-
-
 # Nothing to do, and errors ----------------------------------------------------------------------
 def test_an_empty_dataframe_is_no_jobs(
     steps: DataFrame, dsn: str, queues: None, method: str
@@ -281,6 +210,7 @@ def test_what_is_wrong_with_a_call_is_said_before_anything_is_written(
         ("partitions is 2.5", {"partitions": 2.5}),
         ("priority is 2147483648, which is out of range", {"priority": 2**31}),
         ("7 is no column", {"key": 7}),
+        ("key is an empty list", {"key": []}),
     ):
         with pytest.raises(ValueError, match=message):
             enqueue(steps, dsn, "mail", **arguments)
@@ -319,7 +249,7 @@ def test_what_the_database_refuses_is_its_own_error_and_says_which_row(
         ('"secret\0"', psycopg.DataError, "NUL character"),
     ):
         with pytest.raises(kind, match=message) as refusal:
-            enqueue(steps, dsn, "mail", payload=F.lit(payload))
+            enqueue(steps, dsn, "mail", payload=F.lit(payload), partitions=1)
         assert "row 1 of partition 0, payload '\"secret" in str(refusal.value)
         assert "\tat " not in str(refusal.value)
         assert refusal.value.__cause__ is None
@@ -361,10 +291,9 @@ def test_overwrite_is_refused_and_loses_nothing(
 ) -> None:
     assert _jdbc.load_driver(steps.sparkSession) is None
     assert enqueue(steps, dsn, "mail").inserted == 3000
-    target = _jdbc.Target.resolve(dsn)
-    rows = job_rows(steps, Wanted(), 2, is_repeatable=False).withColumn("queue", F.lit("mail"))
+    rows = steps.selectExpr("'1' as payload", "'mail' as queue")
     for truncate in ("false", "true"):
-        writer = _jdbc._configured(rows.write.format("jdbc"), target).option("truncate", truncate)
+        writer = rows.write.format("jdbc").options(**_jdbc.jdbc_options(dsn), truncate=truncate)
         with pytest.raises(Exception, match="is not a table"):
             writer.option("dbtable", "pgbaton.enqueue_inbox").mode("overwrite").save()
     assert jobs_in(conn) == 3000

@@ -29,10 +29,13 @@ from pgbaton.spark import Enqueued, enqueue
 Conn = psycopg.Connection[Any]
 ROWS = 2000
 GATE = 4711
+FINGERPRINT_OF_0_1 = "orders 2000 47503628568 -140017032582823051"  # of `steps`
 METHODS = ["jdbc", "datasource"]
-# What a transaction sends that enqueues a partition, or stages it.
-MARKERS = {"jdbc": b"enqueue_inbox", "datasource": b"spark_stage"}
-TABLES = {"jdbc": "enqueue_ledger", "datasource": "spark_chunk"}
+# What a transaction sends that stages a partition.
+MARKERS = {"jdbc": b"spark_inbox", "datasource": b"spark_stage"}
+# Conditions on spark_chunk. Part -1 is the driver's opening chunk.
+OF_A_TASK = "new.part >= 0"
+OF_THE_FIRST_TASK = f"case when {OF_A_TASK} then nextval('public.commits') = 1 end"
 
 
 @pytest.fixture(scope="module")
@@ -99,18 +102,13 @@ def test_executor_killed_during_its_commit_and_the_zombie_commits_afterwards(
 ) -> None:
     before = len(cluster.events("SparkListenerStageSubmitted"))
     conn.execute("create sequence public.commits")
-    first = "nextval('public.commits') = 1" if method == "datasource" else "new.part = 1"
-    with gate(conn, TABLES[method], first) as holder:
+    with gate(conn, "spark_chunk", OF_THE_FIRST_TASK) as holder:
         work = cluster.start(enqueue_steps, dsn, method=method, partitions=4)
         [port] = until(lambda: waiting(conn, "advisory"), work)
         cluster.kill_executor_of(port)
-        if method == "jdbc":
-            # The second attempt at the partition waits for what has become of the first.
-            until(lambda: waiting(conn, "transactionid"), work)
-        else:
-            # The second attempt stages under an id of its own, and the run ends.
-            assert work.result().inserted == ROWS
-            assert waiting(conn, "advisory") == [port]
+        # The second attempt stages its own chunks, and the run ends.
+        assert work.result().inserted == ROWS
+        assert waiting(conn, "advisory") == [port]
         holder.close()
         done = work.result()
     assert (done.inserted, done.already) == (ROWS, 0)
@@ -128,14 +126,11 @@ def test_stage_runs_again_whose_shuffle_files_are_gone(
     cluster: Driver, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     before = len(cluster.events("SparkListenerTaskEnd"))
-    with gate(conn, TABLES[method]) as holder:
+    with gate(conn, "spark_chunk", OF_A_TASK) as holder:
         work = cluster.start(enqueue_steps, dsn, method=method, partitions=4)
         # Two of four tasks are at their COMMIT, the others have not read yet.
-        ports = until(lambda: len(ports := waiting(conn, "advisory")) == 2 and ports, work)
+        until(lambda: len(waiting(conn, "advisory")) == 2, work)
         assert cluster.delete_shuffle_files() > 0
-        if method == "jdbc":
-            # There the rows are kept, and must be lost before the shuffle is read once more.
-            cluster.kill_executor_of(ports[0])
         holder.close()
         done = work.result()
     assert (done.inserted, done.already) == (ROWS, 0)
@@ -218,12 +213,12 @@ def assert_broken(work: Work) -> None:
 
 
 def test_connection_of_the_driver_lost_after_spark_commit(
-    spark: SparkSession, dsn: str, conn: Conn, queues: None
+    spark: SparkSession, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     with proxy_to(server_port(conn)) as proxy:
         catch = proxy.catch(b"spark_commit")
         catch.cut()
-        done = enqueue_here(spark, through(proxy.port, dsn), method="datasource")
+        done = enqueue_here(spark, through(proxy.port, dsn), method=method)
         catch.wait()
     assert done.inserted == ROWS
     assert_each_row_once(conn)
@@ -233,20 +228,20 @@ def test_connection_of_the_driver_lost_after_spark_commit(
 def test_run_that_was_half_done_is_finished_but_not_with_other_partitions_or_data(
     spark: SparkSession, dsn: str, conn: Conn, queues: None
 ) -> None:
+    """Version 0.1 committed each partition by itself; this one lacks its last."""
+    conn.execute("select pgbaton.spark_begin('night', 4, %s)", [FINGERPRINT_OF_0_1])
     conn.execute(
-        "create function public.refuse() returns trigger language plpgsql as"
-        " $$begin raise exception 'not now'; end$$;"
-        "create trigger refuse before insert on pgbaton.enqueue_ledger"
-        " for each row when (new.part = 3) execute function public.refuse()"
+        "insert into pgbaton.enqueue_inbox"
+        " (queue, run_id, parts, part, singleton_key, payload, order_no)"
+        " select 'orders', 'night', 4, pgbaton._key_stripe(k) / 64, k, to_jsonb(s), step"
+        " from (select 'k' || n * 7919 % 40 as k, n * 7919 % 2000 as step"
+        " from generate_series(0, 1999) as n) as s where pgbaton._key_stripe(k) < 192"
     )
     options = {"run_id": "night", "method": "jdbc"}
-    with pytest.raises(psycopg.Error, match="not now"):
-        enqueue_here(spark, dsn, partitions=4, **options)
-    conn.execute("drop trigger refuse on pgbaton.enqueue_ledger")
     [(jobs,)] = conn.execute("select count(*) from pgbaton.jobs").fetchall()
     assert 0 < jobs < ROWS
 
-    with pytest.raises(RunExists, match="in 7 partitions, but was begun in 4 partitions"):
+    with pytest.raises(RunExists, match="but was begun in 4 partitions"):
         enqueue_here(spark, dsn, partitions=7, **options)
     other = steps(spark).where("step <> 5")
     with pytest.raises(RunExists, match="other data"):
@@ -264,7 +259,7 @@ def test_run_in_one_transaction_may_come_again_in_other_partitions_but_not_with_
 ) -> None:
     options = {"run_id": "night", "method": "datasource"}
     assert enqueue_here(spark, dsn, partitions=4, **options).inserted == ROWS
-    done = enqueue_here(spark, dsn, partitions=7, **options)
+    done = enqueue_here(spark, dsn, partitions=7, run_id="night", method="jdbc")
     assert (done.inserted, done.already) == (0, ROWS)
     other = steps(spark).where("step <> 5")
     with pytest.raises(RunExists, match="other data"):
@@ -274,7 +269,7 @@ def test_run_in_one_transaction_may_come_again_in_other_partitions_but_not_with_
 
 
 @pytest.mark.parametrize("method", METHODS)
-def test_unkeyed_rows_keep_their_partition_when_the_run_comes_again(
+def test_unkeyed_rows_may_come_again_in_any_order(
     spark: SparkSession, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     df = spark.range(0, 1000, 1, 5)
@@ -284,15 +279,24 @@ def test_unkeyed_rows_keep_their_partition_when_the_run_comes_again(
     assert counted.fetchone() == (1000, 1000)
 
 
-def test_a_run_that_comes_again_for_another_queue_is_refused(
-    spark: SparkSession, dsn: str, conn: Conn, queues: None
-) -> None:
-    """With the data source it still counts as done: spark_commit compares the rows only."""
-    conn.execute("select pgbaton.create_queue('post')")
-    enqueue(spark.range(10), dsn, "mail", run_id="night", method="jdbc")
-    with pytest.raises(RunExists) as refusal:
-        enqueue(spark.range(10), dsn, "post", run_id="night", method="jdbc")
-    assert not hasattr(refusal.value, "__notes__"), "no advice to use the run_id again"
+def test_a_run_repeated_by_a_role_with_other_grants_adds_nothing(spark, dsn, conn, queues):
+    enqueue_here(spark, dsn, run_id="night", partitions=2)
+    conn.execute("select pgbaton.grant_queue('pgbaton_producer', 'orders', 'enqueue')")
+    restricted = make_conninfo(dsn, options="-c role=pgbaton_producer")
+    assert enqueue_here(spark, restricted, run_id="night", partitions=2).already == ROWS
+    assert_each_row_once(conn)
+
+
+def test_a_failed_task_leaves_no_job(spark, dsn, conn, queues, method):
+    conn.execute(
+        "create function public.refuse() returns trigger language plpgsql as"
+        " $$begin raise exception 'not now'; end$$;"
+        "create trigger refuse before insert on pgbaton.spark_chunk"
+        " for each row when (new.part = 3) execute function public.refuse()"
+    )
+    with pytest.raises(psycopg.Error, match="not now"):
+        enqueue_here(spark, dsn, partitions=4)
+    assert conn.execute("select count(*) from pgbaton.jobs").fetchone() == (0,)
 
 
 # Refused ----------------------------------------------------------------------------------------
@@ -316,11 +320,14 @@ def test_spark_logs_no_payload_of_a_run_that_is_refused(
 def test_partitions_do_not_wait_for_one_that_has_not_committed(
     cluster: Driver, dsn: str, conn: Conn, queues: None
 ) -> None:
-    with gate(conn, "enqueue_ledger", "new.part = 0") as holder:
+    with gate(conn, "spark_chunk", "new.part = 0") as holder:
         work = cluster.start(enqueue_steps, dsn, method="jdbc", partitions=4)
         until(lambda: waiting(conn, "advisory"), work)
         until(
-            lambda: conn.execute("select count(*) from pgbaton.enqueue_ledger").fetchone() == (3,),
+            lambda: (
+                conn.execute("select count(*) from pgbaton.spark_chunk where part > 0").fetchone()
+                == (3,)
+            ),
             work,
         )
         assert len(waiting(conn, "advisory")) == 1

@@ -6,7 +6,7 @@ import psycopg
 import pytest
 from psycopg.conninfo import make_conninfo
 from pyspark.sql import SparkSession
-from test_exactly_once import METHODS, TABLES, gate
+from test_exactly_once import METHODS, OF_A_TASK, gate
 
 from pgbaton.embedded import temporary_server
 from pgbaton.install import install
@@ -27,7 +27,7 @@ def test_a_thousand_partitions_and_twenty_connections(spark: SparkSession, metho
             df = spark.range(0, 2 * PARTITIONS, 1, PARTITIONS)
             done = enqueue(df, dsn, "mail", partitions=PARTITIONS, method=method)
             assert done.inserted == 2 * PARTITIONS
-            assert len(done.parts) == (PARTITIONS if method == "jdbc" else 1)
+            assert len(done.parts) == 1
             assert conn.execute(
                 "select count(*), count(distinct payload ->> 'id') from pgbaton.job"
             ).fetchone() == (2 * PARTITIONS, 2 * PARTITIONS)
@@ -47,7 +47,7 @@ def test_a_server_without_a_connection_to_spare_is_named_as_the_reason(
             )
             # One task has the connection and waits at its COMMIT; JDBC's driver has it before.
             with (
-                gate(conn, TABLES[method]),
+                gate(conn, "spark_chunk", OF_A_TASK),
                 pytest.raises(psycopg.OperationalError, match="too many connections for role"),
             ):
                 enqueue(

@@ -64,7 +64,7 @@ def test_a_report_and_outcomes_of_a_run(
         assert row["result"] == (None if failed else row["n"])
         assert row["is_in_order"]
         assert row["queue"] == "mail"
-    assert {row["part"] for row in found} == ({0, 1, 2} if method == "jdbc" else {0})
+    assert {row["part"] for row in found} == {0}
     [report] = run_report(dsn, "night")
     assert (report.waiting, report.failed, report.completed) == (0, 20, 180)
     assert report.errors == [ErrorCount("tenth", 20)]

@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import psycopg
 import pytest
 from psycopg.conninfo import make_conninfo
-from pyspark.sql import DataFrame, SparkSession
-from pyspark.sql import functions as F
+from pyspark.sql import SparkSession
 from standbys import PRIMARY, standby_of
 
 from pgbaton import Client, _assemble
 from pgbaton import spark as queue
 from pgbaton.embedded import Server, temporary_server, use_bindir
+from pgbaton.errors import RunExists
 from pgbaton.install import install
+from pgbaton.spark._dsn import Target
 
 PAGE = _assemble.source_root() / "docs" / "scale.md"
 BINDIR = Path("/usr/lib/postgresql/15/bin")
@@ -95,47 +96,57 @@ def test_reading_at_a_standby(spark: SparkSession, primary: Server, tmp_path: Pa
             queue.claim(spark, standby.dsn(), "orders", 1)
 
 
-@pytest.fixture
-def enqueue_by_key() -> Callable[..., list[queue.Enqueued]]:
-    names: dict[str, Any] = {"queue": queue, "F": F}
-    exec(examples()[1], names)  # noqa: S102
-    found: Callable[..., list[queue.Enqueued]] = names["enqueue_by_key"]
-    return found
-
-
-def test_two_servers_by_hash_of_the_key_exactly_once(
-    spark: SparkSession,
-    dsn: str,
-    other_dsn: str,
-    method: str,
-    enqueue_by_key: Callable[..., list[queue.Enqueued]],
-) -> None:
-    """The driver goes away after the first of them; run again, each row is there once."""
+@pytest.mark.sample(1)
+def test_two_servers_by_hash_of_the_key_exactly_once(spark, dsn, other_dsn, method):
     dsns = [dsn, other_dsn]
-    # The second server keeps what the other method wrote: another queue, and other runs.
-    name = f"shared_{method}"
+    with Client(other_dsn) as client:  # it is shared by both methods
+        client.create_fifo_queue("orders")
+        client.drop_queue("orders", True)
     for each in dsns:
         with Client(each) as client:
-            client.create_fifo_queue(name)
-    df = spark.range(0, 2000, 1, 3).selectExpr("id * 7919 % 2000 n", "concat('k', id % 50) k")
-    gone = [dsns[0], make_conninfo(dsns[1], port=1)]
-    with pytest.raises(psycopg.OperationalError):
-        enqueue_by_key(df, gone, name, "k", "n", name)
-    first = len(jobs_of(dsns[0], name))
-    assert 0 < first < 2000
-    done = enqueue_by_key(df, dsns, name, "k", "n", name)
-    assert [(each.inserted, each.already) for each in done] == [(0, first), (2000 - first, 0)]
-    done = enqueue_by_key(df, dsns, name, "k", "n", name)
-    assert sum(each.already for each in done) == 2000
-    seen = [jobs_of(each, name) for each in dsns]
-    assert sorted(n for jobs in seen for _, n in jobs) == list(range(2000))
-    keys = [{key for key, _ in jobs} for jobs in seen]
-    assert not keys[0] & keys[1]
-    assert len(keys[0] | keys[1]) == 50
-    for jobs in seen:
-        for key in {key for key, _ in jobs}:
-            numbers = [n for k, n in jobs if k == key]
-            assert numbers == sorted(numbers)
+            client.create_fifo_queue("orders")
+    df = spark.range(0, 200, 1, 3).selectExpr("id * 7919 % 200 n", "concat('ü', id % 50) customer")
+    names = {"queue": queue, "spark": spark, "df": df, "dsns": dsns, "run_id": method}
+
+    # The database that commits last fails at its COMMIT.
+    last, first = sorted(dsns, key=lambda each: Target.resolve(each).address)
+    with psycopg.connect(last, autocommit=True) as conn:
+        conn.execute(
+            "create function public.refuse() returns trigger language plpgsql as"
+            " $$begin raise exception 'not now'; end$$;"
+            "create constraint trigger refuse after insert on pgbaton.enqueue_ledger"
+            " deferrable initially deferred for each row execute function public.refuse()"
+        )
+        with pytest.raises(psycopg.Error, match="not now"):
+            exec(examples()[1], names)  # noqa: S102
+        conn.execute("drop function public.refuse cascade")
+    committed = len(jobs_of(first, "orders"))
+    assert 0 < committed < 200
+    with pytest.raises(RunExists, match="another list of databases"):
+        queue.enqueue(df, dsns[::-1], "orders", key="customer", run_id=method, partitions=1)
+    assert jobs_of(last, "orders") == []
+
+    exec(examples()[1] + examples()[2], names)  # noqa: S102
+    assert (names["done"].inserted, names["done"].already) == (200 - committed, committed)
+    seen = [jobs_of(each, "orders") for each in dsns]
+    assert sorted(n for jobs in seen for _, n in jobs) == list(range(200))
+    [in_sql] = re.findall(r"In SQL: `(.*?)`", PAGE.read_text("utf-8"))
+    statement = f"select {in_sql} from (values (%s, 2)) as v (key, databases)"  # noqa: S608
+    for number, jobs in enumerate(seen):
+        assert sorted(jobs, key=lambda job: job[0]) == sorted(jobs)
+        with psycopg.connect(dsns[number]) as conn:
+            for key in dict(jobs):
+                assert names["database_of"](key, 2) == number
+                assert conn.execute(statement, [key]).fetchone() == (number,)
+            conn.execute(
+                "select pgbaton.complete_claim(lease_token)"
+                " from pgbaton.claim_job_batch('w', '{orders}', batch_size => 1)"
+            )
+    assert [row["database"] for row in names["history"].collect()] == [0, 1]
+    reports = [r for r in queue.run_report(dsns, method) if r.queue == "orders"]
+    assert [(r.database, r.enqueued) for r in reports] == list(enumerate(map(len, seen)))
+    assert len(queue.outcomes(spark, dsns, method, partitions=1).collect()) == 200
+    assert queue.read_blocked(spark, dsns).columns[-1] == "database"
 
 
 def jobs_of(dsn: str, name: str) -> list[tuple[str, int]]:
@@ -149,9 +160,15 @@ def jobs_of(dsn: str, name: str) -> list[tuple[str, int]]:
         ).fetchall()
 
 
-def test_a_dataframe_that_is_not_split_stays_whole(
-    spark: SparkSession, dsn: str, queues: None, enqueue_by_key: Callable[..., Any]
-) -> None:
-    df: DataFrame = spark.range(10).selectExpr("id as n", "cast(null as string) as k")
-    with pytest.raises(Exception, match="key"):
-        enqueue_by_key(df.withColumn("k", F.lit("")), [dsn], "orders", "k", "n", "run")
+def test_lists_of_databases_that_cannot_work(spark, dsn, queues):
+    for dsns, given, message in (
+        ([], {}, "empty list"),
+        ([dsn, make_conninfo(dsn, options="-c role=pgbaton_producer")], {}, "same database twice"),
+        ([dsn, dsn], {"after": [1]}, "after needs a single dsn"),
+    ):
+        with pytest.raises(ValueError, match=message):
+            queue.enqueue(spark.range(1), dsns, "mail", **given)
+    with pytest.raises(ValueError, match="differ in length"):
+        queue.read_history(spark, [dsn, dsn], dsn_read=dsn)
+    with pytest.raises(ValueError, match="snapshot needs a single dsn"):
+        queue.read_history(spark, [dsn, dsn], snapshot=queue.Snapshot("1"))

@@ -8,7 +8,7 @@ from typing import Any
 import psycopg
 import pytest
 from drivers import Driver, driver, enqueue_steps, standalone_cluster, until
-from test_exactly_once import METHODS, ROWS, TABLES, assert_each_row_once, gate, waiting
+from test_exactly_once import METHODS, OF_THE_FIRST_TASK, ROWS, assert_each_row_once, gate, waiting
 
 Conn = psycopg.Connection[Any]
 SETTINGS = {
@@ -39,17 +39,12 @@ def test_speculation_starts_a_second_attempt_and_nothing_comes_twice(
 ) -> None:
     before = len(speculating.events("SparkListenerTaskStart"))
     conn.execute("create sequence public.commits")
-    first = "new.part = 1" if method == "jdbc" else "nextval('public.commits') = 1"
-    with gate(conn, TABLES[method], first) as holder:
+    with gate(conn, "spark_chunk", OF_THE_FIRST_TASK) as holder:
         work = speculating.start(enqueue_steps, dsn, method=method, partitions=4)
         until(lambda: waiting(conn, "advisory"), work)
-        if method == "jdbc":
-            # The second attempt waits for what becomes of the first.
-            until(lambda: waiting(conn, "transactionid"), work)
-        else:
-            # The second attempt stages under an id of its own, and the run ends.
-            assert work.result().inserted == ROWS
-            assert len(waiting(conn, "advisory")) == 1
+        # The second attempt stages its own chunks, and the run ends.
+        assert work.result().inserted == ROWS
+        assert len(waiting(conn, "advisory")) == 1
         holder.close()
         done = work.result()
         until(
@@ -62,7 +57,7 @@ def test_speculation_starts_a_second_attempt_and_nothing_comes_twice(
     assert_each_row_once(conn)
     # What the slow attempt staged stays, and is no job.
     assert conn.execute("select count(distinct attempt) from pgbaton.spark_chunk").fetchone() == (
-        0 if method == "jdbc" else 1,
+        1,
     )
 
 

@@ -9,8 +9,11 @@ from __future__ import annotations
 import gc
 import sys
 from importlib import import_module
+from importlib.util import find_spec
 
 if "pyspark.daemon" in sys.orig_argv:
-    for name in (sys.orig_argv[-1], "pandas", "pyspark.sql.conversion", "pgbaton.spark"):
+    for name in (sys.orig_argv[-1], "pandas", "pgbaton.spark"):
         import_module(name)
+    if find_spec("pyspark.sql.conversion"):
+        import_module("pyspark.sql.conversion")
     gc.freeze()

@@ -1,0 +1,63 @@
+"""All differences between PySpark 3.5 and later versions."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
+import pyspark
+from pyspark.errors import PySparkException
+from pyspark.sql.pandas.types import to_arrow_schema
+from pyspark.sql.types import StructType
+
+if TYPE_CHECKING:
+    import pyarrow as pa
+
+VERSION = tuple(int(number) for number in pyspark.__version__.split(".")[:2])
+# The first version with the API for each use of the data source, and what to use before it.
+FORMAT_NEEDS = {
+    "format": ((4, 0), "enqueue(), foreach_batch() and read_history()"),
+    "writeStream.format": ((4, 1), "writeStream.foreachBatch(foreach_batch(...))"),
+    "readStream.format": ((4, 2), "read_history(since=...)"),
+}
+
+
+def _class(module: str, name: str) -> Any:
+    """A class of pyspark.sql, or an empty one to inherit from and test against."""
+    try:
+        return getattr(import_module(f"pyspark.sql.{module}"), name)
+    except (ModuleNotFoundError, AttributeError):
+        return type(name, (), {"__module__": __name__})
+
+
+VariantType: Any = _class("types", "VariantType")
+VariantVal: Any = _class("types", "VariantVal")
+DataSource: Any = _class("datasource", "DataSource")
+DataSourceArrowWriter: Any = _class("datasource", "DataSourceArrowWriter")
+DataSourceReader: Any = _class("datasource", "DataSourceReader")
+DataSourceStreamArrowWriter: Any = _class("datasource", "DataSourceStreamArrowWriter")
+DataSourceStreamReader: Any = _class("datasource", "DataSourceStreamReader")
+InputPartition: Any = _class("datasource", "InputPartition")
+WriterCommitMessage: Any = _class("datasource", "WriterCommitMessage")
+ReadLimit: Any = _class("streaming.datasource", "ReadLimit")
+SupportsTriggerAvailableNow: Any = _class("streaming.datasource", "SupportsTriggerAvailableNow")
+
+
+def require_format(use: str) -> None:
+    """Raises NotImplementedError if this PySpark lacks the API for a use of the data source."""
+    (major, minor), alternative = FORMAT_NEEDS[use]
+    if (major, minor) > VERSION:
+        raise NotImplementedError(
+            f'{use}("pgbaton") needs PySpark {major}.{minor} or newer, not {pyspark.__version__}: '
+            f"use {alternative}"
+        )
+
+
+def arrow_schema_of(schema: StructType) -> pa.Schema:
+    """The Arrow schema, with timestamps in UTC."""
+    return to_arrow_schema(schema, timezone="UTC") if VERSION >= (4, 2) else to_arrow_schema(schema)
+
+
+def error_condition(error: PySparkException) -> str:
+    """Spark's name for an error, such as UNRESOLVED_COLUMN; empty if it has none."""
+    return (error.getCondition() if VERSION >= (4, 0) else error.getErrorClass()) or ""

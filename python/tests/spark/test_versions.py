@@ -1,0 +1,139 @@
+"""Each feature once. This file runs on every supported version of PySpark."""
+
+from datetime import UTC, datetime, timedelta
+
+import psycopg
+import pytest
+from pyspark.sql import functions as F
+
+from pgbaton import spark as queue
+from pgbaton.errors import RunExists
+from pgbaton.spark import _packing
+from pgbaton.spark._compat import VERSION
+from pgbaton.spark._partitions import by_number
+from pgbaton.spark._rows import Wanted, job_rows
+
+ODD = "100%s {x} '\"\\ ${y} é😀"
+
+
+def test_enqueue_claim_and_read(spark, dsn, conn, queues, method):
+    df = spark.range(0, 6, 1, 2).selectExpr("id as n", "id % 2 as k", "'a,' as region")
+    payload = F.expr("struct(n, rank() over (partition by k order by n desc) as remaining)")
+    done = queue.enqueue(
+        df, dsn, "orders", key=["region", "k"], order_by="n", payload=payload, partitions=2
+    )
+    assert (done.inserted, done.method) == (6, method)
+    with queue.claim(spark, dsn, "orders", 6, partitions=1) as held:
+        jobs = held.jobs.selectExpr("id", "get_json_object(payload, '$.n') as n", "'no' as error")
+        assert held.ack(jobs.where("n = '0'")).done == held.fail(jobs, retryable=False).done == 1
+    [ended] = queue.read_history(spark, dsn, "orders", partitions=1).collect()
+    [(finished_at,)] = conn.execute("select finished_at from pgbaton.finished_jobs")
+    assert ended["singleton_key"] == '["a,","0"]'
+    assert ended["finished_at"].timestamp() == finished_at.timestamp()
+    [blocked] = queue.read_blocked(spark, dsn).collect()
+    assert blocked["singleton_key"] == '["a,","1"]'
+    assert len(queue.outcomes(spark, dsn, done.run_id, partitions=1).collect()) == 6
+    with pytest.raises(TimeoutError, match="4 jobs"):
+        queue.wait(spark, dsn, done.run_id, timeout=timedelta(0))
+
+
+def test_any_text_arrives_and_a_run_id_belongs_to_its_queue(spark, dsn, conn, queues, method):
+    texts = [ODD, "\x01,", "\x01n", "\x01e\x01", "NULL"]
+    df = spark.range(0, 1, 1, 1).select(F.explode(F.array(*map(F.lit, texts))).alias("t"))
+    at = datetime(2999, 1, 2, 3, 4, 5, 678901, UTC)
+    given = {"key": "t", "job_type": "t", "dedup": "t", "tags": F.array("t"), "run_at": F.lit(at)}
+    conn.execute("select pgbaton.create_queue(%s)", [ODD])
+    for name, inserted in (("orders", 5), (ODD, 5), (ODD, 0)):
+        done = queue.enqueue(df, dsn, name, run_id=ODD, partitions=1, **given)
+        assert (done.inserted, done.already) == (inserted, 5 - inserted)
+    found = conn.execute(
+        "select payload ->> 't', singleton_key, job_type, tags, run_at from pgbaton.live_jobs"
+    )
+    assert sorted(found) == sorted([(t, t, t, [t], at) for t in texts] * 2)
+
+
+def test_a_constant_key_in_many_chunks(spark, dsn, drain, monkeypatch):
+    """Spark drops a constant from the grouping, so the chunks of a part may change tasks."""
+    monkeypatch.setattr(_packing, "CHUNK_BITS", 1)
+    queue.enqueue(spark.range(20), dsn, "orders", key=F.lit("k"), partitions=2, method="jdbc")
+    assert [payload["id"] for _, payload, _ in drain("orders")] == list(range(20))
+
+
+def test_errors_are_plain(spark, dsn, queues, method):
+    df = spark.sql("select explode(array('1', '{')) as p")
+    with pytest.raises(ValueError, match='no column "x"'):
+        queue.enqueue(df, dsn, "mail", key=F.upper("x"))
+    with pytest.raises(psycopg.DataError, match=r"not JSON \(row 2 of partition 0, payload '{'"):
+        queue.enqueue(df, dsn, "mail", payload="p", partitions=1)
+
+
+def run_stream(writer, folder):
+    writer = writer.option("checkpointLocation", str(folder / "checkpoint"))
+    writer.trigger(availableNow=True).start().awaitTermination()
+
+
+@pytest.fixture
+def lines(spark, tmp_path):
+    (tmp_path / "in").mkdir()
+    (tmp_path / "in" / "lines").write_text("1\n")
+    return spark.readStream.text(str(tmp_path / "in")).toDF("payload")
+
+
+def test_foreach_batch(lines, dsn, conn, drain, method, tmp_path):
+    given = {"payload": "payload", "partitions": 1, "method": method}
+    write = queue.foreach_batch("mail", dsn, ODD, **given)
+
+    def write_and_replay(df, number):
+        write(df, number)
+        changed = df.selectExpr("'2' as payload")
+        with pytest.raises(RunExists, match="replayed with different rows"):
+            write(changed, number)
+        queue.foreach_batch("mail", dsn, ODD, on_changed_batch="skip", **given)(changed, number)
+
+    run_stream(lines.writeStream.foreachBatch(write_and_replay), tmp_path)
+    assert drain("mail") == [(None, 1, 100)]
+    [(origin,)] = conn.execute("select origin from pgbaton.enqueue_ledger")
+    assert origin.split()[1] in (tmp_path / "checkpoint" / "metadata").read_text()
+
+
+# On the newest version, other files test each use in depth.
+@pytest.mark.sample(1 if VERSION < (4, 2) else 0)
+def test_the_data_source_works_or_names_the_version(spark, lines, dsn, drain, tmp_path):
+    if VERSION < (4, 0):
+        with pytest.raises(NotImplementedError, match=r"needs PySpark 4\.0 .* use enqueue"):
+            queue.register(spark)
+        return
+    queue.register(spark)
+    options = {"dsn": dsn, "queue": "mail"}
+    spark.sql("select '7' as payload").write.save(format="pgbaton", mode="append", **options)
+    assert drain("mail") == [(None, 7, 100)]
+    assert spark.read.load(format="pgbaton", **options).first()["payload"] == "7"
+
+    def write():
+        run_stream(lines.writeStream.format("pgbaton").options(stream_id=ODD, **options), tmp_path)
+        assert drain("mail") == [(None, 1, 100)]
+
+    def read():
+        ended = spark.readStream.load(format="pgbaton", **options)
+        run_stream(ended.writeStream.format("memory").queryName("versions"), tmp_path / "read")
+        assert len(spark.table("versions").collect()) == 2
+
+    for minor, use in ((1, write), (2, read)):
+        if (4, minor) <= VERSION:
+            use()
+        else:
+            with pytest.raises(Exception, match=rf"needs PySpark 4\.{minor} or newer"):
+                use()
+
+
+def test_rows_reach_the_partition_of_their_number(spark):
+    rows = by_number(spark.range(0, 7, 1, 1), 7, F.col("id"))
+    assert rows.select("id", F.spark_partition_id()).collect() == [(n, n) for n in range(7)]
+
+
+def test_chunks_are_bounded_by_bytes_and_need_one_shuffle(spark):
+    df = spark.range(0, 20, 1, 1).selectExpr("id % 2 as k", "repeat('x', 100000) as p")
+    jobs = job_rows(df, Wanted(payload="p", key="k"))
+    chunks = _packing.packed(_packing.numbered(jobs, 2), jobs.names, 2)
+    assert chunks._jdf.queryExecution().executedPlan().toString().count("Exchange") == 1
+    assert max(len(row["packed_payload"]) for row in chunks.collect()) < 2**18 + 100_000
