@@ -370,7 +370,7 @@ NOT_CONCERNED = {
     "two_phase_backoff": "it reads nothing",
     "enqueue_inbox_rows": "a trigger: the view enqueue_inbox calls it",
     "requires_key": "a trigger or a look at one row",
-    "spark_inbox_row": "a trigger: it runs the statements of spark_stage",
+    "spark_inbox_row": "a trigger: the view spark_inbox calls it",
     "note_enqueue_counts": "a trigger of one row by its key",
 }
 VIEWS = {
@@ -381,6 +381,11 @@ VIEWS = {
     "jobs": Call("select * from pgbaton.jobs where id = <done>", FEW, nearly_empty=SMALL_HISTORY),
     "long_blocked_keys": Call(
         "select * from pgbaton.long_blocked_keys", "select count(*) from pgbaton.key_block"
+    ),
+    "spark_inbox": Call(
+        "insert into pgbaton.spark_inbox (run_id, write_id, queue, part, first_row, packed_payload)"
+        " values ('packed', gen_random_uuid(), 's', 0, 1, decode('31012c', 'hex'))",
+        LANES,
     ),
     "enqueue_inbox": Call(
         "insert into pgbaton.enqueue_inbox (queue, payload) values ('s', '1')", LANES
