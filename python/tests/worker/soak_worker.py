@@ -14,7 +14,7 @@ TIMEOUT = timedelta(seconds=10)  # longer than the lease
 
 
 def line(job):
-    return f"{job.singleton_key} {job.lease_token} {job.payload['n']}"
+    return f"{job.singleton_key} {job.claimed_at.timestamp()} {job.payload['n']}"
 
 
 def writes(job):

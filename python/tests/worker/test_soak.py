@@ -48,9 +48,9 @@ class Node:
 
 
 def writes_of(journal, key):
-    """Lease token and job number of each write."""
+    """Time of the claim and job number of each write."""
     rows = map(str.split, journal.read_text().split("\n")[:-1])
-    return [(int(token), int(n)) for its_key, token, n in rows if its_key == key]
+    return [(float(at), int(n)) for its_key, at, n in rows if its_key == key]
 
 
 def run_round(server, client, nodes, journal, first, fault):
