@@ -25,6 +25,7 @@ from pgbaton import (
     Codec,
     Fail,
     JobOptions,
+    JobReport,
     Retry,
     RunningJob,
     Snooze,
@@ -84,6 +85,8 @@ KINDS: dict[str, tuple[Any, list[Any]]] = {
     "Iterable[Interval]": (["1 hour"], [*LISTS, *([wrong] for wrong in DURATIONS)]),
     "Iterable[Json]": ([1], [*LISTS, [object]]),
     "Iterable[Iterable[str]]": ([["a"]], [*LISTS, ["ab"], [5]]),
+    "Iterable[JobReport]": ([JobReport(1, 1)], [*LISTS, [5], ["a"]]),
+    "Iterable[Subscription]": ([("a", None)], [*LISTS, ["ab"], [[5, None]], [("a",)]]),
     "Iterable[NewJob]": (
         [{}],
         [*LISTS, ["a"], [5], *([{name: wrong}] for name, wrong in WRONG_FIELDS.items())],

@@ -9,13 +9,12 @@ from typing import Any, cast
 
 import psycopg
 
-from pgbaton import InvalidState
 from pgbaton._async.client import AsyncClient
 from pgbaton._listening.listener import Listener
 from pgbaton.http._hub import Hub, Stream
 from pgbaton.http._queue import PING, events_of
 from pgbaton.http._state import Claims, State
-from pgbaton.models import ClaimedJob, Sleep, Verdict
+from pgbaton.models import ClaimedJob, Exchange, ReportedJob, Sleep, Verdict
 
 
 class Queue:
@@ -27,10 +26,19 @@ class Queue:
         self.acknowledged: list[int] = []
         self.breaks = False
 
-    async def claim_job_batch(self, *_: Any, **__: Any) -> list[ClaimedJob]:
+    async def report_and_claim(self, outcomes, *_, **__):
+        if outcomes:
+            for job_id in self.cancelled & {outcome.job_id for outcome in outcomes}:
+                self.acknowledged.append(job_id)
+                if len(self.acknowledged) == 1:
+                    raise psycopg.OperationalError("the server was away")
+            refused = [ReportedJob(outcome.job_id, "invalid_state", None) for outcome in outcomes]
+            return Exchange(refused, [], [], frozenset(), None, {})
         if self.breaks:
             raise KeyError("a bug")
-        return [self.jobs.pop()] if self.jobs else []
+        jobs = [self.jobs.pop()] if self.jobs else []
+        wait = timedelta(seconds=0 if self.jobs else 30)
+        return Exchange([], jobs, [[job] for job in jobs], frozenset(), wait, {})
 
     async def wait_for_jobs(self, *_: Any, **__: Any) -> Sleep:
         return Sleep("channel", timedelta(seconds=30))
@@ -38,18 +46,8 @@ class Queue:
     async def worker_heartbeat(self, *_: Any) -> set[int]:
         return self.cancelled
 
-    async def release_jobs(self, job_ids: list[int], _: int) -> list[Verdict]:
-        verdicts = ["invalid_state" if job_id in self.cancelled else "ok" for job_id in job_ids]
-        return list(map(Verdict, range(len(job_ids)), job_ids, verdicts))
-
     async def extend_leases(self, job_ids: list[int], _: int) -> list[Verdict]:
         return [Verdict(n, job_id, "ok") for n, job_id in enumerate(job_ids, start=1)]
-
-    async def acknowledge_cancellation(self, job_id: int, *_: Any) -> None:
-        self.acknowledged.append(job_id)
-        if len(self.acknowledged) == 1:
-            raise psycopg.OperationalError("the server was away")
-        raise InvalidState("the consumer has rejected it")
 
 
 class SlowListener(Listener):
