@@ -34,6 +34,8 @@ _SCALARS = frozenset({str, int, float, bool, type(None)})
 
 def stored(codec: Codec, value: Any, hint: Any) -> tuple[Json, Metadata]:
     """The value as JSON, and its metadata. What would not come back the same is refused."""
+    if type(value) in _SCALARS:
+        return _compared(codec, value, hint)[0], {}
     errors = []
     for style in _pydantic.STYLES:
         try:
@@ -43,12 +45,18 @@ def stored(codec: Codec, value: Any, hint: Any) -> tuple[Json, Metadata]:
     raise errors[0]
 
 
-def _stored_as(style: str, codec: Codec, value: Any, hint: Any) -> tuple[Json, Metadata]:
-    with _pydantic.styled(style):
-        encoded = json.loads(json_value(codec.encode(value)) or "null")
-        decoded = codec.decode(encoded, hint)
+def _compared(codec: Codec, value: Any, hint: Any) -> tuple[Json, Any]:
+    """The value encoded and decoded again; raises ValueError unless that equals it."""
+    encoded = json.loads(json_value(codec.encode(value)) or "null")
+    decoded = codec.decode(encoded, hint)
     if not is_same(value, decoded):
         raise ValueError(f"{value!r} would come back as {decoded!r}")
+    return encoded, decoded
+
+
+def _stored_as(style: str, codec: Codec, value: Any, hint: Any) -> tuple[Json, Metadata]:
+    with _pydantic.styled(style):
+        encoded, decoded = _compared(codec, value, hint)
     metadata: Metadata = {"style": style} if style else {}
     if wanted := _marks(value):
         found = _marks(decoded)
