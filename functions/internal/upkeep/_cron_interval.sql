@@ -6,10 +6,10 @@ declare
     v_part constant text := '([0-9]{1,10}(?:[.][0-9]{1,6})?) *(s|secs?|seconds?|m|mins?|minutes?|h|hours?|d|days?) *';
     v_seconds numeric;
 begin
-    if cron is null or cron !~* '^[ \t]*@every' then
+    if cron is null or cron !~* E'^[ \t]*@every' then
         return null;
     end if;
-    if cron ~* format('^[ \t]*@every +(%s)+$', v_part) then
+    if cron ~* format(E'^[ \t]*@every +(%s)+$', v_part) then
         select sum(
             m.part[1]::numeric
             * case lower(left(m.part[2], 1)) when 's' then 1 when 'm' then 60 when 'h' then 3600 else 86400 end
