@@ -66,8 +66,10 @@ def main(dsn: str, empty_dsn: str, folder: str) -> dict[str, Any]:
 def enqueued_twice(spark: SparkSession, dsn: str) -> dict[str, Any]:
     """What becomes of a run and of its repetition, and what a wrong queue says."""
     counts = []
-    for _ in range(2):
-        done = enqueue(steps(spark), dsn, "orders", key="k", order_by="step", run_id="night")
+    for method in ("jdbc", None):
+        done = enqueue(
+            steps(spark), dsn, "orders", key="k", order_by="step", run_id="night", method=method
+        )
         counts.append((done.inserted, done.already))
     refusal = ""
     try:
