@@ -45,6 +45,8 @@ begin
     delete from pgbaton.lane as l where l.queue_id = v_queue.id;
     delete from pgbaton.queue as q where q.id = v_queue.id;
     perform pgbaton._audit('drop_queue', queue, null, null, case when force then 'forced' end);
+    -- Idle workers registered its id, which a new queue of the same name will not have.
+    perform pgbaton._wake_queues(array[v_queue.id]);
 end;
 $$;
 comment on function pgbaton.drop_queue(text, boolean) is

@@ -63,6 +63,11 @@ class Database(OwnConnection):
             try:
                 async with super().connection() as connection:
                     yield connection
+            except psycopg.errors.FeatureNotSupported as error:
+                if error.diag.source_function != "RevalidateCachedQuery":
+                    raise
+                await self.close()
+                raise psycopg.OperationalError("an upgrade changed a prepared call") from error
             except psycopg.OperationalError as error:
                 if self._has_given_up:
                     raise psycopg.OperationalError("a call got no answer") from error
@@ -117,7 +122,7 @@ class Database(OwnConnection):
                 await self.close()
 
     async def _set_up(self, connection: psycopg.AsyncConnection[Any]) -> None:
-        """Sets no statement_timeout through a pooler, which would lend it to other clients."""
+        """Leaves no timeout or prepared statement in a session that a pooler lends to others."""
         info = connection.info
         self._backend = None
         self.address = self.address or (info.host, info.port, info.dbname)
@@ -131,6 +136,7 @@ class Database(OwnConnection):
         self._timeout = own_timeout or self._call_timeout
         if pid == info.backend_pid:
             self._backend = pid
+            connection.prepare_threshold = 5
             milliseconds = str(max(1, round(self._timeout * 1000)))
             await connection.execute(
                 "select set_config('statement_timeout', %s, false)", [milliseconds]

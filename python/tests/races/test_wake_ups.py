@@ -25,7 +25,7 @@ AT_ONCE = 0.2
 
 # Functions that make no job claimable, or whose way stands elsewhere.
 NEVER = {
-    "makes nothing claimable": """create_queue create_fifo_queue drop_queue pause_key pause_queue
+    "makes nothing claimable": """create_queue create_fifo_queue pause_key pause_queue
         subscribe unsubscribe create_schedule drop_schedule pause_schedule kv_delete start_jobs
         report_progress extend_leases worker_heartbeat spark_begin spark_stage spark_abort spark_gc
         spark_inbox_row
@@ -36,6 +36,7 @@ NEVER = {
     "what it makes due or takes back, a sleeper's own look does as well: by the clock, below":
         "run_maintenance recover_stale_jobs",
     "another role's queues: test_a_grant_wakes": "grant_queue revoke_queue",
+    "test_dropping_a_queue_wakes": "drop_queue",
     "leases only: test_a_shorter_lease_wakes": "update_queue",
     "it enqueues as run_schedule does, which is tried": "declare_schedule",
     "limits, in test_limits.py": "set_queue_limits",
@@ -601,3 +602,13 @@ def test_another_role_of_the_same_name(open_session: Open) -> None:
         theirs.rows("reset role")
         db.rows("delete from pgbaton.queue_grant")
         db.rows("drop role pgbaton_test_other")
+
+
+def test_dropping_a_queue_wakes(db, open_session):
+    """Else the worker would not hear of a new queue of the same name."""
+    db.rows("select pgbaton.create_queue('q')")
+    sleeper = open_session()
+    channel = sleeper.one("select channel from pgbaton.wait_for_jobs('s', '{q}')")
+    sleeper.rows(f'listen "{channel}"')
+    db.rows("select pgbaton.drop_queue('q'), pgbaton.create_queue('q')")
+    assert [note.channel for note in sleeper.conn.notifies(timeout=30, stop_after=1)] == [channel]
