@@ -297,7 +297,8 @@ def duration(text: str) -> timedelta:
 
 def combined(ours: psycopg.Error, theirs: BaseException) -> psycopg.Error:
     """One error that can be caught as either class, with the attributes of both."""
-    kind = _combined_class(type(ours), type(theirs))
+    bases: list[type] = [type(ours), type(theirs)]
+    kind = _combined_class(*bases)
     error = kind.__new__(kind)
     error.args = ours.args
     vars(error).update({**vars(theirs), **vars(ours), "_plain": ours})
