@@ -18,15 +18,13 @@ KEY = {"held_key", "key_position", "policy", "slot"}
 NEVER = {
     "_add_plain_job": LEASE | RAN | KEY | {"run_at", "singleton_key"},
     "_fail": LEASE - {"worker_id"} | {"held_key", "run_at", "slot"},
-    "_lease": KEY | {"changed_at"},
     "_lease, of jobs enqueued one by one": KEY | RAN - {"attempt", "claimed_at"}
     | {"run_at", "singleton_key"},
     "_line_up_keyed": LEASE | RAN,
     "_line_up_plain": LEASE | RAN | KEY,
     "_separate_jobs": LEASE | RAN | KEY,
     "_make_due": KEY | {"lease_until"},
-    "_promote": LEASE | RAN | {"held_key", "slot"},
-    "claim_job_batch": KEY | {"changed_at"},
+    "_promote": LEASE - {"lease_token"} | RAN | {"held_key", "slot"},
 }  # fmt: skip
 
 
