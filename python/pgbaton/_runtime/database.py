@@ -150,6 +150,9 @@ class Database(OwnConnection):
         loop = asyncio.get_running_loop()
         while True:
             if loop.time() >= end or await self._is_call_lost():
+                if not self._has_given_up:  # the caller may drop the error instead of retrying
+                    message = "closes its connection: a call got no answer"
+                    self._log.worker(logging.WARNING, "lost database", message)
                 self.break_off()
             await asyncio.sleep(max(0.1, min(SLOW_CALL, end - loop.time())))
 
