@@ -22,7 +22,9 @@ begin
     if not v_queue.is_paused and pgbaton._is_unlocked(pgbaton._advisory_class('queue drain'), v_queue.id) then
         ids := array[v_queue.id];
         plain_ids := case when v_queue.policy = 'standard' then ids end;
-        limited_ids := case when v_queue.is_limited then ids end;
+        if v_queue.is_limited then
+            limited_ids := ids;
+        end if;
         lease := v_queue.lease;
         max_attempts := v_queue.max_attempts;
     end if;

@@ -11,12 +11,11 @@ declare
     v_job pgbaton.claimed_job;
 begin
     v_first := pgbaton._cut_first(queue_id, job_types, tags, 1);
-    v_span := v_first.cut;
-    if v_span.lo is null then
+    if (v_first.cut).lo is null then
         return null;
     end if;
     v_span := (pgbaton._lease(
-        null, null, v_span, worker_id, pgbaton._begin_lease(worker_id, array[queue_id], lease), pgbaton._now(),
+        null, null, v_first.cut, worker_id, pgbaton._begin_lease(worker_id, array[queue_id], lease), pgbaton._now(),
         coalesce(lease, queue_lease)
     ))[1];
     if pg_sequence_last_value('pgbaton.edge_seq') is not null then  -- limits may exist
