@@ -31,6 +31,7 @@ begin
             exists (select from pgbaton.paused_key) and exists (
                 select from pgbaton.paused_key as k
                 where k.queue_id = s.queue_id and k.singleton_key = s.held_key
+                offset 0
             ) or exists (
                 select from only pgbaton.span as o
                 where o.queue_id = s.queue_id and o.singleton_key = s.held_key and o.slot = 0 and o.lo <> s.lo

@@ -15,7 +15,7 @@ FENCE = """(not is_fenced or s.lease_token = {0}.lease_token
             or ({0}.lease_token is null and (s.held_key is null or s.policy is not null)))"""
 IS_PAUSED = """exists (
                 select from pgbaton.paused_key as k
-                where k.queue_id = s.queue_id and k.singleton_key = s.held_key
+                where k.queue_id = s.queue_id and k.singleton_key = s.held_key offset 0
             )"""
 
 

@@ -83,7 +83,11 @@ def test_an_older_transaction_does_not_hide_a_newer_pause(db, worker, open_sessi
     worker.rollback()
 
 
-def test_a_claim_reads_only_the_pauses_of_its_keys(db, worker):
+@pytest.mark.parametrize("analyzed_with", [0, 1, 1000])
+def test_a_claim_reads_only_the_pauses_of_its_keys(db, worker, analyzed_with):
+    db.rows("truncate pgbaton.paused_key")  # dead entries of earlier tests would count as reads
+    db.rows("select pgbaton.pause_key('q', 'x' || n) from generate_series(1, %s) n", analyzed_with)
+    db.rows("analyze pgbaton.paused_key")
     db.rows("select pgbaton.pause_key('q', n::text) from generate_series(1, 100) as n")
     db.enqueue("q", "b")
     worker.begin_with_snapshot("repeatable read")
