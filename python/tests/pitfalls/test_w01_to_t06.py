@@ -17,6 +17,7 @@ from typing import Any
 import psycopg
 import pytest
 from calls import fail, run_all, state
+from polling import poll
 from psycopg.conninfo import make_conninfo
 from sessions import SECONDS, Clock, Session, Waiting
 
@@ -133,13 +134,13 @@ def test_w04_the_connection_is_lost(q: Session, races_dsn: str) -> None:
                 errors.append(error.sqlstate)
 
         waiting = threading.Thread(target=wait)
-        waiting.start()
-        killed = q.one(
-            "select count(pg_terminate_backend(pid)) from pg_stat_activity"
-            " where application_name = %s",
-            name,
-        )
-        assert killed == 1
+        # In the middle of a call: a connection that is lost between two is replaced silently.
+        pid = q.one("select pid from pg_stat_activity where application_name = %s", name)
+        with q.conn.transaction():
+            q.rows("lock table pgbaton.span")
+            waiting.start()
+            poll(lambda: q.one("select pg_blocking_pids(%s)", pid), SECONDS)
+            assert q.one("select pg_terminate_backend(%s, 30000)", pid)
         complete(q)
         waiting.join(SECONDS)
         assert (waiting.is_alive(), len(errors)) == (False, 1)
