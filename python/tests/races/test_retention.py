@@ -108,6 +108,9 @@ def test_a_job_that_is_committed_while_its_day_goes_is_not_lost(
 ) -> None:
     """A short retention, at midnight: the day may go as soon as it is over."""
     db.rows("select pgbaton.create_queue('q', retention => '0')")
+    # A second try sees the live job, and keeps a day of which it is more than a tenth.
+    db.enqueue_batch("q", 20)
+    db.complete(db.claim("q", 20))
     clock.advance("11 hours 59 minutes")
     producer = open_session()
     producer.begin()
