@@ -1,6 +1,4 @@
-create or replace function pgbaton._look_at_parents(
-    queue_ids integer[], parent_ids bigint[], sees_all boolean
-)
+create or replace function pgbaton._look_at_parents(queue_ids integer[], parent_ids bigint[])
 returns setof pgbaton.baton_release
 language plpgsql volatile
 as $$
@@ -17,10 +15,12 @@ begin
     for v_parent in
         select u.parent_id, min(u.queue_id) as queue_id
         from unnest(queue_ids, parent_ids) as u (queue_id, parent_id)
+        -- Under an older snapshot every finished job leaves a row, though few have children.
+        where exists (select from pgbaton.job_edge as e where e.parent_id = u.parent_id offset 0)
         group by u.parent_id
         order by u.parent_id
     loop
-        v_again := not sees_all or v_left <= 0;
+        v_again := v_left <= 0;
         if not v_again then
             -- First, so that what ends meanwhile is seen below.
             v_again := not pgbaton._is_at_rest(v_parent.parent_id);
@@ -57,7 +57,6 @@ begin
     end if;
 end;
 $$;
-comment on function pgbaton._look_at_parents(integer[], bigint[], boolean) is
+comment on function pgbaton._look_at_parents(integer[], bigint[]) is
 'Lets those go on, or cancels them, that waited for these jobs, and returns the jobs that have to be looked at again:
-somebody is at one of them, or at who waits for it, or there are more than 200 who wait. Waits for nobody. sees_all: as
-_sees_all was before the first lock; when not, it leaves all of them.';
+somebody is at one of them, or at who waits for it, or there are more than 200 who wait. Waits for nobody.';

@@ -113,3 +113,17 @@ def test_a_parent_that_came_since_the_snapshot_is_40001(db: Session, open_sessio
         old.refusal("select pgbaton.enqueue_job('q', after => array[%s::bigint])", parent) is None
     )
     old.rollback()
+
+
+@pytest.mark.parametrize("level", ["repeatable read", "serializable"])
+@pytest.mark.parametrize("how", ["complete", "fail"])
+def test_unrelated_commits_do_not_starve_a_child(db, open_session, sound, level, how):
+    family = Family(db, 1, "run")
+    getattr(family, how)(*family.parents)
+    worker = open_session()
+    worker.begin_with_snapshot(level)
+    late = db.enqueue("children", after=family.parents, on_failed="run")
+    assert list(worker.claim("children", 5)) == [family.child]
+    worker.commit()
+    assert list(db.claim("children", 5)) == [late]
+    sound()
