@@ -68,11 +68,11 @@ IS_MOVED = """
 SECONDS_TO_JOBS = """
     select due.queue, cast(extract(epoch from min(due.at) - pgbaton._now()) as float8)
     from (
-        select j.queue, greatest(j.run_at, pgbaton._next_start(q.id, pgbaton._now())) as at
+        select j.queue, greatest(j.run_at, pgbaton._next_start(q.id, 'SINCE')) as at
         from pgbaton.live_jobs as j inner join pgbaton.queue as q on q.name = j.queue
         where j.state in ('waiting', 'pending', 'retry', 'unknown_retry')
     ) as due
-    where due.at > pgbaton._now() and isfinite(due.at)
+    where due.at > 'SINCE' and isfinite(due.at)
     group by due.queue
 """
 
@@ -82,10 +82,20 @@ async def advance_clock(target: Target, by: timedelta) -> None:
     await target.rows(ADVANCE.replace("STEP", format(by.total_seconds(), ".6f")))
 
 
-async def advance_to_next_job(target: Target, queues: list[str]) -> bool:
-    """Moves the clock to when a job is due or a rate admits one; false if there is none."""
-    waits = [seconds for queue, seconds in await target.rows(SECONDS_TO_JOBS) if queue in queues]
-    if waits:
+async def read_clock(target: Target) -> str:
+    """The queue's time, as text that the server reads back whatever its DateStyle."""
+    [(now,)] = await target.rows("select jsonb_build_array(pgbaton._now()) ->> 0")
+    return str(now)
+
+
+async def advance_to_next_job(target: Target, queues: list[str], since: str) -> bool:
+    """Moves the clock to when a job is due or a rate admits one; false if there is none.
+
+    since: `read_clock` before the last claim. A job may have become due after that claim.
+    """
+    rows = await target.rows(SECONDS_TO_JOBS.replace("SINCE", since))
+    waits = [seconds for queue, seconds in rows if queue in queues]
+    if waits and min(waits) > 0:
         await advance_clock(target, timedelta(seconds=min(waits) + 0.001))
     return bool(waits)
 
@@ -100,7 +110,8 @@ async def clean(target: Target) -> None:
     await require_test(target)
     await target.rows(CLEAN)
     [(is_moved,)] = await target.rows(
-        "select abs(extract(epoch from pgbaton._now() - clock_timestamp())) > 0.001"
+        "select btrim(prosrc, E' \\n') <> 'select clock_timestamp()'"
+        " from pg_catalog.pg_proc where oid = to_regproc('pgbaton._now')"
     )
     if is_moved:
         await target.rows(SET_RIGHT)

@@ -82,6 +82,7 @@ class Running:
         if self._settings.maintenance:
             await _database.run_schedules(self._target)
         while True:
+            since = await _database.read_clock(self._target) if advance else None
             runs = await self._claim(self._handlers.subscriptions(queues), 1)
             if runs and len(self._ran) >= limit:
                 await self._report(runs[0], Released())
@@ -91,7 +92,7 @@ class Running:
                 )
             if runs:
                 await self._run_all(runs + await self._fill_batch(runs[0], limit - len(self._ran)))
-            elif not (advance and await _database.advance_to_next_job(self._target, queues)):
+            elif not (since and await _database.advance_to_next_job(self._target, queues, since)):
                 return self._ran
 
     async def _claim(self, subscriptions: list[Subscription], size: int) -> list[Run]:

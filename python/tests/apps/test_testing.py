@@ -32,7 +32,7 @@ from pgbaton import (
     current_job,
     task,
 )
-from pgbaton.testing import advance_clock, assert_enqueued, clean, enqueued, run_jobs
+from pgbaton.testing import _database, advance_clock, assert_enqueued, clean, enqueued, run_jobs
 
 DAY = timedelta(days=1)
 done: list[Any] = []
@@ -469,6 +469,24 @@ def test_advance_waits_for_rates_but_not_for_blocked_jobs(test_dsn):
         ids = [send.enqueue(client, n) for n in range(5)]
         assert run_jobs(client, send, flaky, advance=True, raise_errors=False).completed == ids
         assert client.get_job(child).state == "pending"
+
+
+@pytest.mark.parametrize("reason", ["delay", "rate"])
+def test_advance_runs_a_job_that_became_due_after_the_last_claim(test_dsn, monkeypatch, reason):
+    advance = _database.advance_to_next_job
+
+    async def advance_late(target, *rest):
+        await _database.advance_clock(target, 2 * DAY)
+        return await advance(target, *rest)
+
+    monkeypatch.setattr(_database, "advance_to_next_job", advance_late)
+    with own_transaction(test_dsn) as connection:
+        client = Client(connection=connection)
+        if reason == "rate":
+            client.set_queue_limits("q", rate_count=1, rate_interval=DAY)
+        sending = send.using(delay=DAY) if reason == "delay" else send
+        ids = [sending.enqueue(client, n) for n in range(2)]
+        assert run_jobs(client, send, advance=True).completed == ids
 
 
 PLUGIN = """
