@@ -641,6 +641,19 @@ def attempts_rise(history: History) -> list[str]:
 # Nothing stuck ------------------------------------------------------------------------------------
 
 
+def may_have_skipped_locks(history, begin, end, seen_at):
+    """Whether a claim overlapped another whose work was rolled back, or uncommitted at seen_at.
+
+    Claims skip locked rows, so such a claim proves nothing about the jobs that it left.
+    """
+    return any(
+        other.begin < end
+        and begin < (other.end or other.begin + STUCK_SECONDS)
+        and (other.end is None or other.end > seen_at or other.error == "40001")
+        for other in history.named("claim_job_batch", "run_maintenance")
+    )
+
+
 def nothing_stuck(history: History) -> list[str]:
     """No job waits longer than 5 s while claims of its queue come back short of what they asked."""
     hungry: dict[str, list[tuple[float, float]]] = defaultdict(list)
@@ -658,7 +671,10 @@ def nothing_stuck(history: History) -> list[str]:
         for what, first in since.items():
             claims = hungry[what[0]]
             place = bisect_left(claims, (first + STUCK_SECONDS, 0.0))
-            if place < len(claims) and claims[place][1] < probe.begin:
+            if what in broken or any(
+                end < probe.begin and not may_have_skipped_locks(history, begin, end, probe.begin)
+                for begin, end in claims[place:]
+            ):
                 seconds = probe.end - first
                 broken[what] = f"{what} for {seconds:.1f} s, while claims came back short"
     return list(broken.values())

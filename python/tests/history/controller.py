@@ -145,6 +145,16 @@ class Controller:
     def kill_backend(self) -> None:
         os.kill(self.dice.choice(self.backends()), signal.SIGKILL)
 
+    def connect_after_recovery(self):
+        give_up = time.time() + DRAIN_SECONDS
+        while True:
+            try:
+                return psycopg.connect(self.server.dsn(), autocommit=True)
+            except psycopg.OperationalError:
+                if time.time() > give_up:
+                    raise
+                time.sleep(0.05)
+
     def cut_connection(self) -> None:
         pid = self.dice.choice(self.backends())
         with psycopg.connect(self.server.dsn(), autocommit=True) as conn:
@@ -186,7 +196,7 @@ class Controller:
             act = line.pop()
             try:
                 act()
-            except (psycopg.OperationalError, IndexError):
+            except (psycopg.OperationalError, IndexError, ProcessLookupError):
                 continue  # the server is still coming up from the last crash
             self.crashes[act.__name__] += 1
 
@@ -196,7 +206,7 @@ class Controller:
         for name in [n for n in self.processes if n.startswith(("producer", "operator", "keeper"))]:
             self.processes.pop(name).wait(timeout=DRAIN_SECONDS)
         give_up = time.time() + DRAIN_SECONDS
-        with psycopg.connect(self.server.dsn(), autocommit=True) as conn:
+        with self.connect_after_recovery() as conn:
             while time.time() < give_up and self.is_work_left(conn):
                 self.check_alive()
                 time.sleep(0.1)

@@ -456,6 +456,26 @@ def test_nothing_stuck(story: Story, is_hungry: bool, expected: set[str]) -> Non
     assert story.broken() == expected
 
 
+@pytest.mark.parametrize(
+    ("end", "error", "expected"),
+    [
+        pytest.param(11, None, {"nothing_stuck"}, id="committed"),
+        pytest.param(9, "40001", {"nothing_stuck"}, id="rolled back before"),
+        pytest.param(11, "40001", set(), id="rolled back"),
+        pytest.param(14, None, set(), id="still open"),
+    ],
+)
+def test_a_short_claim_beside_another_claim(story, end, error, expected):
+    waiting = [["block", "k", 1, 0, "ready"]]
+    story.call("probe", result=waiting)
+    story.now = 10
+    story.claim()
+    story.call("probe", result=waiting)
+    args = {"queues": ["standard"], "size": 1}
+    story.calls.append(Call("bob", "claim_job_batch", 8, end, args, [], error))
+    assert story.broken() == expected
+
+
 def test_a_short_wait_is_no_hang(story: Story) -> None:
     story.enqueue(1)
     story.call("probe", result=[["block", "k", 1, 0, "nobody holds the key"]])
