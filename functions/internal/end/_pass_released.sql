@@ -38,7 +38,7 @@ begin
         if v_asked.parent_ids is not null then
             insert into pgbaton.baton_release (queue_id, singleton_key, parent_id)
             select p.queue_id, p.singleton_key, p.parent_id
-            from pgbaton._look_at_parents(v_asked.child_queue_ids, v_asked.parent_ids) as p;
+            from pgbaton._settle_parents(v_asked.child_queue_ids, v_asked.parent_ids) as p;
         end if;
         -- A few blocked rows stay where they are: most producers commit within moments.
         v_has_moved := cardinality(v_blocked_ids) > 8 and pgbaton._defer_releases(v_blocked_ids) > 0;

@@ -68,7 +68,7 @@ FAULTS = [
     ),
     Fault(
         "nobody looks again at a parent that is ending",
-        "_look_at_parents",
+        "_settle_parents",
         (("v_again := not pgbaton._is_at_rest(v_parent.parent_id)", "v_again := false"),),
         "a_child_of_a_parent_that_ends_meanwhile_runs",
     ),
