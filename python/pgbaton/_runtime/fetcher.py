@@ -22,7 +22,9 @@ from pgbaton.models import Exchange
 LINGER = 0.003
 """Seconds for which running handlers are awaited, to save a call."""
 BRIEF = 0.05
-"""A wait of up to so many seconds, as for jobs that others have locked, ends no burst."""
+"""The server's wait when others have locked claimable jobs; it is HELD for due jobs and keys."""
+BURST_PATIENCE = 5.0
+"""Seconds of such waits in a row after which a burst ends."""
 
 
 @dataclass(eq=False)
@@ -37,6 +39,7 @@ class Fetcher:
     waiter: Waiter
     on_claim: Callable[[], None]
     _empty_claims: int = 0
+    _waited: float = 0.0
 
     async def serve(self) -> None:
         """Returns when the worker is stopping and all outcomes are reported."""
@@ -112,6 +115,7 @@ class Fetcher:
             slots = self.executor.admit(exchange)
             await self.renewer.hold(slots, sent_at[-1])
             self.context.lifecycle.note_claimed(len(exchange.jobs))
+            self._waited = 0.0
             self.waiter.found()
             self.on_claim()
             self.executor.start(slots)
@@ -123,10 +127,18 @@ class Fetcher:
             await happens(wake, min(0.002 * 2 ** min(self._empty_claims, 10), HELD))
         if not seconds or wake.is_set() or slots.free <= 0:
             return
-        if seconds > BRIEF and await self._rest():
+        if not self._expects_work(seconds) and await self._rest():
             return
         if slots.is_idle or not await happens(wake, LINGER):
             await self.waiter.wait(seconds)
+
+    def _expects_work(self, seconds: float) -> bool:
+        """Adds up the server's waits, not elapsed time, so a slow call cannot end a burst."""
+        if (seconds > BRIEF and seconds != HELD) or self._waited >= BURST_PATIENCE:
+            return False
+        if self.context.slots.is_idle:
+            self._waited += max(seconds, BRIEF)
+        return True
 
     async def _rest(self) -> bool:
         """With nothing left to do, a burst or a retiring worker waits for its other fetchers."""

@@ -15,9 +15,20 @@ from typing import Any
 
 import psycopg
 import pytest
+from sessions import Clock
 from workers import Proxy, running, wait_for_state, wait_until
 
-from pgbaton import Client, Counts, Fail, RunningJob, Snooze, UnknownQueue, Worker, task
+from pgbaton import (
+    AsyncClient,
+    Client,
+    Counts,
+    Fail,
+    RunningJob,
+    Snooze,
+    UnknownQueue,
+    Worker,
+    task,
+)
 from pgbaton._runtime.queues import Queues
 
 HOUR = timedelta(hours=1)
@@ -101,6 +112,29 @@ def test_a_burst_of_queues_with_their_own_capacity_goes_on_while_one_feeds_anoth
     worker.add(first, second)
     first.using(singleton_key="a").enqueue(client, 2)
     assert worker.run(burst=True).completed == 6
+
+
+@pytest.mark.parametrize("delay", [None, "1 microsecond"], ids=["claimable", "due"])
+@pytest.mark.parametrize("is_released", [True, False])
+def test_a_burst_waits_a_while_for_a_locked_job(
+    client, worker, conn, monkeypatch, delay, is_released
+):
+    """The claims of any queue lock due jobs, to make them claimable."""
+    claim, answers = AsyncClient.report_and_claim, []
+
+    async def counted(*arguments):
+        answers.append(await claim(*arguments))
+        if is_released and len(answers) == 2:
+            conn.execute("rollback")
+        return answers[-1]
+
+    monkeypatch.setattr(AsyncClient, "report_and_claim", counted)
+    monkeypatch.setattr("pgbaton._runtime.fetcher.BURST_PATIENCE", 0.3)
+    worker.handler("mail")(lambda job: None)
+    with Clock(conn):
+        client.enqueue_job("mail", delay=delay)
+    conn.execute("begin; select from pgbaton.span for update")
+    assert worker.run(burst=True) == Counts(completed=int(is_released))
 
 
 def test_a_burst_can_be_stopped(dsn: str, client: Client) -> None:
@@ -371,11 +405,13 @@ def test_health_bears_nonsense(
     thread.start()
     try:
         wait_until(lambda: is_open(free_port))
-        with socket.create_connection(("127.0.0.1", free_port)) as caller:
+        with (
+            socket.create_connection(("127.0.0.1", free_port)) as caller,
+            contextlib.suppress(OSError),  # the worker may reset it at any point
+        ):
             caller.sendall(sent)
             caller.shutdown(socket.SHUT_WR)
-            with contextlib.suppress(ConnectionError):
-                caller.recv(100)
+            caller.recv(100)
         assert ask(free_port, "/healthz") == (200, "ok")
     finally:
         worker.stop(now=True)
