@@ -21,7 +21,7 @@ from pgbaton._runtime.context import Context
 from pgbaton._runtime.handlers import Handlers
 from pgbaton._runtime.health import Health, answering
 from pgbaton._runtime.hooks import Hooks, Life
-from pgbaton._runtime.lifecycle import Lifecycle
+from pgbaton._runtime.lifecycle import GRACE, Lifecycle
 from pgbaton._runtime.settings import Counts, Settings
 from pgbaton._runtime.timers import start_timers
 
@@ -108,6 +108,8 @@ class Supervisor:
         starting = self.consumers[0].context.spawn(self._start())
         await self.lifecycle.stopping.wait()
         starting.cancel()
+        # Cancelled again at once, it would leave its call running on the server.
+        await asyncio.wait([starting], timeout=GRACE)
         await asyncio.gather(*(consumer.shut_down() for consumer in self.consumers))
         counts: Counter[str] = Counter()
         for consumer in self.consumers:
