@@ -13,6 +13,7 @@ import psycopg
 import pytest
 from invariants import empty
 from outages import outage
+from sessions import Clock
 
 from pgbaton import AsyncClient, ClaimedJob, Client, UnknownQueue
 from pgbaton._async.operator import OperatorCalls
@@ -497,17 +498,21 @@ def test_capacity_falls_at_assignment_not_at_delivery(dsn: str, client: Client) 
     run(dsn, story)
 
 
-def test_leases_are_extended_while_the_stream_lives(dsn: str, client: Client) -> None:
+def test_leases_are_extended_while_the_stream_lives(dsn: str, client: Client, conn: Conn) -> None:
     job_id = client.enqueue_job("c")
 
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
         consumer = consume(lease=timedelta(seconds=1), max_assigned_jobs=5)
         await until(lambda: consumer.ids)
-        later = consumer.jobs[0].lease_until + timedelta(seconds=1)
-        await until(lambda: client.get_job(job_id).lease_until > later)
-        assert client.claim_job_batch("thief") == []
+        later = consumer.jobs[0].lease_until
+        for _ in range(3):
+            clock.advance("0.7 seconds")
+            later += timedelta(seconds=0.7)
+            await until(lambda later=later: client.get_job(job_id).lease_until == later)
+            assert client.claim_job_batch("thief") == []
 
-    run(dsn, story)
+    with Clock(conn) as clock:
+        run(dsn, story)
 
 
 # Termination
@@ -759,13 +764,12 @@ def test_a_client_with_a_connection_polls(dsn: str, client: Client, conn: Conn) 
     asyncio.run(program())
 
 
-@asynccontextmanager
-async def listening(conn: Conn) -> AsyncIterator[int]:
+def listeners(conn: Conn) -> int:
     row = conn.execute(
         "select count(*) from pg_stat_activity where datname = current_database()"
         " and application_name = 'pgbaton listener'"
     ).fetchone()
-    yield int(row[0]) if row else 0
+    return int(row[0]) if row else 0
 
 
 def test_many_streams_share_one_listening_connection(dsn: str, client: Client, conn: Conn) -> None:
@@ -775,7 +779,6 @@ def test_many_streams_share_one_listening_connection(dsn: str, client: Client, c
         for n in range(20):
             client.enqueue_job("c", tags=[f"tag {n}"])
         await until(lambda: all(len(c.ids) == 1 for c in consumers))
-        async with listening(conn) as connections:
-            assert connections == 1
+        await until(lambda: listeners(conn) == 1)  # that of an earlier test may still be exiting
 
     run(dsn, story)

@@ -18,6 +18,8 @@ from pgbaton._runtime.running import Run
 from pgbaton._runtime.slots import Slot
 from pgbaton.models import elapsed
 
+RENEW_AFTER = 1 / 3
+"""The share of a lease that passes before it is renewed."""
 KEY_BATCH_CHECK = 1.0
 """Seconds between renewals of a key batch, which also tell of cancellations and pauses."""
 
@@ -61,7 +63,7 @@ class Renewer:
             leases[job.lease_until].slots.append(slot)
         for lease in leases.values():
             self._leases.add(lease)
-            if self._loop.time() < lease.since + lease.seconds / 3:
+            if self._loop.time() < lease.since + lease.seconds * RENEW_AFTER:
                 self._schedule(lease)
             else:
                 lease.since = self._loop.time()  # nothing runs yet
@@ -84,7 +86,7 @@ class Renewer:
             lease.timer.cancel()
 
     def _schedule(self, lease: Lease) -> None:
-        delay = lease.seconds / 3
+        delay = lease.seconds * RENEW_AFTER
         if any(len(slot.runs) > 1 for slot in lease.slots):
             delay = min(delay, KEY_BATCH_CHECK)
         lease.timer = self._loop.call_at(

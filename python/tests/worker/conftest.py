@@ -8,13 +8,22 @@ from datetime import timedelta
 import psycopg
 import pytest
 from invariants import empty, empty_public
+from polling import poll
 
 from pgbaton import Client
+
+END_OTHERS = """
+    select pg_terminate_backend(pid) from pg_stat_activity
+    where datname = current_database() and backend_type = 'client backend'
+        and pid <> pg_backend_pid()
+"""
 
 
 @pytest.fixture
 def dsn(reused_dsn: str) -> str:
-    with psycopg.connect(reused_dsn) as conn:
+    with psycopg.connect(reused_dsn, autocommit=True) as conn:
+        # The backend of a killed or disconnected worker may still be running its last call.
+        poll(lambda: not conn.execute(END_OTHERS).rowcount, 60, "for earlier sessions to end")
         empty(conn)
         empty_public(conn)
     return reused_dsn
@@ -31,6 +40,12 @@ def client(dsn: str) -> Iterator[Client]:
     with Client(dsn) as client:
         make_queues(client)
         yield client
+
+
+@pytest.fixture
+def early_renewals(monkeypatch):
+    """Long leases, which no pause outlasts, are renewed several times a second."""
+    monkeypatch.setattr("pgbaton._runtime.renewer.RENEW_AFTER", 0.001)
 
 
 def make_queues(client: Client) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 import subprocess
 import sys
+import time
 from datetime import timedelta
 from pathlib import Path
 
@@ -17,6 +18,11 @@ def line(job):
     return f"{job.singleton_key} {job.claimed_at.timestamp()} {job.payload['n']}"
 
 
+def allowance(job):
+    """Seconds before the first write: a worker that the system pauses ends its attempt late."""
+    return 1 if job.attempt > 1 else 0
+
+
 def writes(job):
     """A hanging attempt writes until it is ended."""
     return 1000 if job.payload["hangs"] and job.attempt == 1 else 2
@@ -24,6 +30,7 @@ def writes(job):
 
 @worker.handler("soak", "async", timeout=TIMEOUT)
 async def write(job):
+    await asyncio.sleep(allowance(job))
     for _ in range(writes(job)):
         with Path(journal).open("a") as file:
             file.write(line(job) + "\n")
@@ -32,6 +39,7 @@ async def write(job):
 
 @worker.handler("soak", "program", process=True, timeout=TIMEOUT)
 def write_from_a_program(job):
+    time.sleep(allowance(job))
     script = 'for n in $(seq "$2"); do echo "$1" >> "$0"; sleep 0.1; done'
     subprocess.run(["sh", "-c", script, journal, line(job), str(writes(job))], check=True)
 

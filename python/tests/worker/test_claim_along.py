@@ -9,7 +9,7 @@ from typing import Any
 
 import psycopg
 import pytest
-from workers import running, wait_for_state, wait_until
+from workers import expire_lease, running, wait_for_state, wait_until
 
 from pgbaton import AsyncClient, Client, RunningJob, Worker
 
@@ -205,7 +205,7 @@ def test_a_connection_that_breaks_during_the_call_loses_and_doubles_nothing(own_
 
 
 def test_an_answer_that_is_lost_costs_its_jobs_a_lease(
-    dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
+    dsn: str, client: Client, conn, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The call was committed: the outcome stands, and what it claimed comes back."""
     call = AsyncClient._call
@@ -219,11 +219,13 @@ def test_an_answer_that_is_lost_costs_its_jobs_a_lease(
         return answer
 
     monkeypatch.setattr(AsyncClient, "_call", loses_the_first)
-    worker = Worker(dsn, capacity=1, maintenance=False, lease=timedelta(seconds=1))
+    worker = Worker(dsn, capacity=1, maintenance=False, poll_every=timedelta(seconds=0.1))
     ran: list[int] = []
     worker.handler("mail")(lambda job: ran.append(job.id))
     ids = enqueue(client, 3)
     with running(worker):
+        wait_for_state(client, ids[2], "completed")
+        expire_lease(conn, ids[1])
         wait_for_all(client, ids)
     assert runs_of(client, ids) == [1, 2, 1]
     assert sorted(ran) == ids

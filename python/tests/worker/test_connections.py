@@ -231,7 +231,7 @@ def test_a_server_that_became_a_standby_is_left(
 def test_a_sleeping_worker_calls_maintenance(dsn: str, client: Client) -> None:
     worker = Worker(dsn, poll_every=NEVER)
     worker.handler("mail")(lambda job: None)
-    client.create_schedule("minutely", "mail", "* * * * *")
+    client.create_schedule("yearly", "mail", "@yearly")
     with psycopg.connect(dsn) as conn:
         conn.execute("update pgbaton.schedule set next_run_at = now() - interval '1 second'")
     with running(worker):
@@ -377,7 +377,9 @@ def test_a_claim_that_loses_to_other_transactions_is_made_again(
     ties: int,
 ) -> None:
     """As where SERIALIZABLE is the default. A few times it is no news, and no database is lost."""
-    worker = Worker(make_conninfo(dsn, application_name="tied"), poll_every=NEVER)
+    worker = Worker(
+        make_conninfo(dsn, application_name="tied"), poll_every=NEVER, maintenance=False
+    )
     worker.handler("mail")(lambda job: None)
     job_id = client.enqueue_job("mail")
     (before,) = conn.execute(

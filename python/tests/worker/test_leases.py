@@ -10,6 +10,7 @@ from typing import Any
 
 import psycopg
 import pytest
+from sessions import Clock
 from workers import consumer_of, running, wait_for_state, wait_until
 
 from pgbaton import Client, RunningJob, Worker
@@ -52,22 +53,24 @@ def gate() -> Any:
     gate.opened.set()
 
 
-@pytest.mark.parametrize(("kind", "lease"), [("sync", None), ("async", SECOND)])
+@pytest.mark.parametrize(("kind", "lease"), [("sync", None), ("async", 60 * SECOND)])
+@pytest.mark.usefixtures("early_renewals")
 def test_a_lease_outlasts_the_handler(
-    dsn: str, client: Client, gate: Gate, kind: str, lease: timedelta | None
+    dsn: str, client: Client, conn, gate: Gate, kind: str, lease: timedelta | None
 ) -> None:
     """Two leases long, while another worker would take what is free."""
-    client.create_queue("short", lease=timedelta(minutes=5) if lease else SECOND)
+    client.create_queue("short", lease=timedelta(minutes=5) if lease else 60 * SECOND)
     worker = Worker(dsn, lease=lease)
     worker.handler("short")(gate if kind == "sync" else gate.wait_async)
     job_id = client.enqueue_job("short")
-    with running(worker):
+    with Clock(conn) as clock, running(worker):
         wait_for_state(client, job_id, "active")
         first = client.get_job(job_id).lease_until
         assert first is not None
-        later = first + 2 * SECOND
-        wait_until(lambda: client.get_job(job_id).lease_until > later)
-        assert client.claim_job_batch("thief", ["short"]) == []
+        for later in (first + seconds * SECOND for seconds in (40, 80, 120)):
+            clock.advance("40 seconds")
+            wait_until(lambda later=later: client.get_job(job_id).lease_until == later)
+            assert client.claim_job_batch("thief", ["short"]) == []
         gate.opened.set()
         wait_for_state(client, job_id, "completed")
     assert client.get_job(job_id).attempt == 1
@@ -76,13 +79,13 @@ def test_a_lease_outlasts_the_handler(
 def test_a_thread_that_never_ends_is_given_up_after_its_timeout(
     dsn: str, client: Client, gate: Gate, caplog: pytest.LogCaptureFixture
 ) -> None:
-    client.create_queue("short", lease=SECOND, max_attempts=1)
+    client.create_queue("short", lease=2 * SECOND, max_attempts=1)
     worker = Worker(dsn, shutdown_timeout=timedelta(0))
-    worker.handler("short", timeout=SECOND)(gate)
+    worker.handler("short", timeout=SECOND / 2)(gate)
     job_id = client.enqueue_job("short")
     with running(worker), caplog.at_level(logging.WARNING, "pgbaton.worker"):
         wait_until(lambda: client.run_maintenance() and client.get_job(job_id).state == "failed")
-    assert "runs longer than 0:00:01" in caplog.text
+    assert "runs longer than 0:00:00.5" in caplog.text
     assert client.get_job(job_id).attempt == 1
 
 

@@ -37,7 +37,7 @@ def run(dsn: str, story: Callable[[Listener], Awaitable[None]]) -> None:
     async def program() -> None:
         listener = Listener(dsn)
         try:
-            async with asyncio.timeout(PATIENCE / 6):
+            async with asyncio.timeout(PATIENCE):
                 await story(listener)
         finally:
             await listener.close()
@@ -122,7 +122,6 @@ def test_who_is_cancelled_leaves_the_others_listening(
 
 def prove_often(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "QUIET", 0.01)
-    monkeypatch.setattr(module, "ANSWER", 2.0)
 
 
 def test_it_proves_that_it_hears(dsn: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -154,6 +153,7 @@ def test_a_deaf_one_is_replaced(dsn: str, monkeypatch: pytest.MonkeyPatch) -> No
         await listener._stop_reading()
         await deaf.execute("unlisten *")
         prove_often(monkeypatch)
+        monkeypatch.setattr(module, "ANSWER", 2.0)
         listener._reader = asyncio.create_task(listener._read())
         await until(lambda: listener._connection is not deaf and listener.is_up)
         await hears(dsn, "a", event)

@@ -7,12 +7,13 @@ from typing import Any
 
 import psycopg
 import pytest
+from sessions import Clock
 from workers import running, wait_for_state
 
 from pgbaton import Client, Fail, RunningJob, Worker
 
 
-def test_the_fifo_lines(dsn: str, client: Client, caplog: pytest.LogCaptureFixture) -> None:
+def test_the_fifo_lines(dsn: str, client: Client, conn, caplog: pytest.LogCaptureFixture) -> None:
     worker = Worker(dsn)
 
     @worker.handler("orders")
@@ -26,14 +27,14 @@ def test_the_fifo_lines(dsn: str, client: Client, caplog: pytest.LogCaptureFixtu
     def send(job: RunningJob) -> None:
         raise Fail("keys block nothing here")
 
-    job_id = client.enqueue_job("orders", "fail", singleton_key="a", max_attempts=3)
-    gave_up = client.enqueue_job("orders", "give up", singleton_key="b", max_attempts=3)
-    mail = client.enqueue_job("mail", singleton_key="a")
-    with caplog.at_level(logging.INFO, "pgbaton.worker"), running(worker):
+    with Clock(conn), caplog.at_level(logging.INFO, "pgbaton.worker"), running(worker):
+        job_id = client.enqueue_job("orders", "fail", singleton_key="a", max_attempts=3)
+        gave_up = client.enqueue_job("orders", "give up", singleton_key="b", max_attempts=3)
+        mail = client.enqueue_job("mail", singleton_key="a")
         for failing in (job_id, gave_up, mail):
             wait_for_state(client, failing, "failed")
     lines = [r for r in caplog.records if r.message.startswith("[FIFO]")]
-    said = [(r.levelname, r.message.replace("for 1s", "for 0s")) for r in lines]
+    said = [(r.levelname, r.message) for r in lines]
     assert [line for line in said if "/a" in line[1]] == [
         ("INFO", f"[FIFO] orders/a blocked - waiting for attempt 2 of job {job_id} to complete"),
         ("WARNING", "[FIFO] orders/a blocked for 0s - current attempt on retry 1/2"),

@@ -17,7 +17,15 @@ from typing import Any
 import process_handlers
 import psycopg
 import pytest
-from workers import PATIENCE, Running, consumer_of, running, wait_for_state, wait_until
+from workers import (
+    PATIENCE,
+    Running,
+    consumer_of,
+    expire_lease,
+    running,
+    wait_for_state,
+    wait_until,
+)
 
 from pgbaton import Client, RunningJob, Worker
 from pgbaton.worker import Counts
@@ -35,11 +43,12 @@ class Process:
         )
         self.said: list[str] = []
         self.logged: list[str] = []
-        for pipe, lines in (
-            (self._process.stdout, self.said),
-            (self._process.stderr, self.logged),
-        ):
-            threading.Thread(target=self._read, args=(pipe, lines), daemon=True).start()
+        self._readers = [
+            threading.Thread(target=self._read, args=pair, daemon=True)
+            for pair in ((self._process.stdout, self.said), (self._process.stderr, self.logged))
+        ]
+        for reader in self._readers:
+            reader.start()
 
     def _read(self, pipe: Any, lines: list[str]) -> None:
         with pipe:
@@ -55,7 +64,11 @@ class Process:
         return any(part in line for line in self.logged)
 
     def end(self) -> int:
-        return self._process.wait(PATIENCE)
+        """The exit code, once all output is read."""
+        code = self._process.wait(PATIENCE)
+        for reader in self._readers:
+            reader.join(PATIENCE)
+        return code
 
     def kill(self) -> None:
         self._process.kill()
@@ -155,15 +168,15 @@ def test_the_second_signal_ends_it_at_once(
 
 
 def test_a_killed_worker_loses_no_job(
-    client: Client, start: Callable[..., Process], door: Path
+    client: Client, conn, start: Callable[..., Process], door: Path
 ) -> None:
-    client.update_queue("mail", lease=timedelta(seconds=1))
     job_id = client.enqueue_job("mail", str(door), job_type="sync")
     first, second = start(1, 0), start(1, 0)
     begun = f"begun {job_id}"
     wait_until(lambda: first.has_said(begun) or second.has_said(begun))
     victim, survivor = (first, second) if first.has_said(begun) else (second, first)
-    victim.send(signal.SIGKILL)
+    victim.kill()
+    expire_lease(conn, job_id)
     wait_until(lambda: survivor.has_said(begun))
     door.touch()
     wait_for_state(client, job_id, "completed")
@@ -175,7 +188,7 @@ def test_what_was_claimed_and_not_started_goes_back(
 ) -> None:
     """The claim waits for a lock when the worker is stopped, and then brings a job."""
     seen: list[int] = []
-    worker = Worker(dsn)
+    worker = Worker(dsn, maintenance=False)  # which could meet the lock first
     worker.handler("orders")(lambda job: seen.append(job.id))
     job_id = client.enqueue_job("orders", singleton_key="a")
     conn.execute("begin; lock table pgbaton.span in exclusive mode")
@@ -238,6 +251,7 @@ def test_a_run_that_is_cancelled_while_it_begins_leaves_nothing_behind(
         assert asyncio.all_tasks() == {asyncio.current_task()}
 
     asyncio.run(program())
+    assert not waits_for_a_lock(dsn, "worker_heartbeat")
     conn.execute("rollback")
     assert client.list_workers() == []
 
@@ -312,7 +326,7 @@ def test_it_ends_in_time_whatever_the_server_does(
                 backends += [
                     pid for (pid,) in conn.execute(
                         "select pid from pg_stat_activity where datname = current_database()"
-                        " and wait_event_type = 'Lock' or application_name = 'pgbaton listener'"
+                        " and (wait_event_type = 'Lock' or application_name = 'pgbaton listener')"
                     )
                 ]  # fmt: skip
                 for pid in backends:
@@ -326,15 +340,20 @@ def test_it_ends_in_time_whatever_the_server_does(
 
 
 def test_a_call_that_takes_too_long_is_made_again(
-    dsn: str, client: Client, conn: psycopg.Connection[Any]
+    dsn: str, client: Client, conn: psycopg.Connection[Any], caplog
 ) -> None:
-    worker = Worker(dsn, call_timeout=timedelta(milliseconds=200))
+    # A slow call at the start is not repeated, so the first connection has a timeout of its own.
+    first = iter([psycopg.conninfo.make_conninfo(dsn, options="-c statement_timeout=60s")])
+    worker = Worker(
+        lambda: next(first, dsn), call_timeout=timedelta(milliseconds=200), maintenance=False
+    )
     worker.handler("mail")(lambda job: None)
     conn.execute("begin; lock table pgbaton.sleeper in access exclusive mode")
     with running(worker):
         wait_until(lambda: waits_for_a_lock(dsn, "wait_for_subscriptions"))
-        wait_until(lambda: not waits_for_a_lock(dsn, "wait_for_subscriptions"))
-        wait_until(lambda: waits_for_a_lock(dsn, "wait_for_subscriptions"))
+        backend = consumer_of(worker).context.database._backend
+        conn.execute("select pg_terminate_backend(%s)", [backend])
+        wait_until(lambda: caplog.text.count("due to statement timeout") >= 2)
         conn.execute("rollback")
         wait_for_state(client, client.enqueue_job("mail"), "completed")
 

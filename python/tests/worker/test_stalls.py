@@ -30,9 +30,15 @@ def probes(worker):
 @pytest.mark.parametrize("noticed_by", ["a second connection", "call_timeout"])
 def test_a_black_hole_is_left(client, proxy, monkeypatch, caplog, noticed_by):
     options = {"call_timeout": 2 * SECOND} if noticed_by == "call_timeout" else {}
-    monkeypatch.setattr("pgbaton._runtime.database.SLOW_CALL", 600 if options else 0.5)
+    monkeypatch.setattr("pgbaton._runtime.database.SLOW_CALL", 600 if options else 5)
     worker = Worker(proxy.dsn, **options)
-    worker.handler("mail")(lambda job: proxy.swallow())
+
+    @worker.handler("mail")
+    def handle(job):
+        if not options:  # only now: a slow claim that is given up would take the job along
+            monkeypatch.setattr("pgbaton._runtime.database.SLOW_CALL", 0.5)
+        proxy.swallow()
+
     job_id = client.enqueue_job("mail")
     with running(worker):
         wait_for_state(client, job_id, "completed")
@@ -76,8 +82,10 @@ def test_an_attempt_ends_with_its_lease_without_the_database(client, proxy):
 @pytest.mark.parametrize(
     "trouble", ["blocked loop", pytest.param("silent connection", marks=pytest.mark.slow)]
 )
-def test_leases_are_renewed_in_spite_of(client, proxy, trouble):
-    worker = Worker(proxy.dsn, lease=(2 if trouble == "blocked loop" else 6) * SECOND)
+def test_leases_are_renewed_in_spite_of(client, proxy, trouble, request):
+    if trouble == "blocked loop":
+        request.getfixturevalue("early_renewals")
+    worker = Worker(proxy.dsn, lease=(60 if trouble == "blocked loop" else 6) * SECOND)
 
     @worker.handler("mail")
     async def handle(job):

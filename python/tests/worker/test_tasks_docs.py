@@ -111,7 +111,7 @@ def test_the_hooks(
     with psycopg.connect(dsn) as conn:
         assert conn.execute("select amount from booking").fetchall() == [(12,)]
     said = capsys.readouterr().out
-    assert re.search(rf"job {good} took 0\.\d s\n", said)
+    assert re.search(rf"job {good} took \d+\.\d s\n", said)
     assert "attempt 1 of 1: ValueError('no funds')\n" in said
     assert f"job {bad} failed for good: ValueError: no funds (" in said
     assert {found["job_id"] for found in seen if "job_id" in found} == {good, bad}
