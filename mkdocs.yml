@@ -56,50 +56,73 @@ validation:
   anchors: warn
 nav:
   - Home: index.md
-  - Tutorial: tutorial.md
-  - Guides:
-      - Ordered webhooks: webhooks.md
-      - Python: python.md
-      - Tasks: tasks.md
-      - Workers: worker.md
-      - Workflows: workflows.md
-      - Limits: limits.md
-      - Key batches: key-batches.md
-      - Hooks: hooks.md
-      - Django: django.md
-      - FastAPI: fastapi.md
-      - Flask: flask.md
-      - SQLAlchemy: sqlalchemy.md
-      - Testing an application: testing.md
-      - Spark: spark.md
-      - HTTP: http.md
-      - Other languages: languages.md
-      - Beyond one server: scale.md
-      - Metrics: metrics.md
-  - Operations:
-      - Install, upgrade, back up: operations.md
-      - Upgrading: upgrading.md
-      - At 3 a.m.: troubleshooting.md
-      - Operator tasks: operator-tasks.md
+  - Getting started:
+      - installation.md
+      - tutorial.md
+      - webhooks.md
+      - comparison.md
+      - migrating.md
+  - Python:
+      - python.md
+      - tasks.md
+      - task-arguments.md
+      - worker.md
+      - hooks.md
+      - codecs.md
+      - streams.md
+      - custom-workers.md
+      - testing.md
+  - Features:
+      - schedules.md
+      - deduplication.md
+      - workflows.md
+      - limits.md
+      - key-batches.md
+  - Integrations:
+      - django.md
+      - fastapi.md
+      - flask.md
+      - sqlalchemy.md
+      - spark.md
+      - http.md
+      - languages.md
+  - Production:
+      - operations.md
+      - deployment.md
+      - roles.md
+      - maintenance.md
+      - backups.md
+      - upgrading.md
+      - tuning.md
+      - scale.md
+  - Monitoring:
+      - troubleshooting.md
+      - dashboard.md
+      - operator-tasks.md
+      - finding-jobs.md
+      - health.md
+      - metrics.md
+      - observability.md
   - Reference:
       - SQL functions: reference.md
-      - Command line: cli.md
-      - Python: python-reference.md
-      - Python, results and errors: python-results.md
-      - States of a job: states.md
-      - Errors: errors.md
-      - Glossary: glossary.md
-  - Background:
-      - Guarantees: guarantees.md
-      - Performance: performance.md
-      - Beside other queues: comparison.md
-      - Design notes: design-notes.md
+      - cli.md
+      - python-reference.md
+      - python-results.md
+      - protocol.md
+      - states.md
+      - errors.md
+      - size-limits.md
+      - glossary.md
+  - Design:
+      - guarantees.md
+      - performance.md
+      - design-notes.md
   - Project:
       - Architecture: architecture.md
       - Contributing: contributing.md
       - Supported versions: support.md
       - Dependencies: dependencies.md
-      - Make a release: release.md
+      - Releasing: release.md
       - Security: security.md
       - Code of conduct: conduct.md
   - Changes: changelog.md

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what `make dist` made on a bare Debian 12, in every way that docs/operations.md names, and runs a job in each.
+# Installs what `make dist` made on a bare Debian 12, in every way that docs/installation.md names, and runs a job in each.
 # As root, with debootstrap: .ci/bare.sh [FOLDER OF AN OLDER TRIAL]
 set -euo pipefail
 cd "$(dirname "$0")/.."

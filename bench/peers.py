@@ -496,7 +496,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument(
         "--write-docs",
         action="store_true",
-        help="put the tables into docs/performance.md, and pictures of them into docs/images",
+        help="put the tables into bench/results.md, and pictures of them into docs/images",
     )
     options = parser.parse_args()
     if not options.only and not options.add:
@@ -520,7 +520,7 @@ def main() -> int:
     text = markdown(report, results, ratios_of(results, QUEUES))
     print(text)
     if options.write_docs:
-        write_docs(ROOT / "docs" / "performance.md", text)
+        write_docs(ROOT / "bench" / "results.md", text)
         charts.write(results)
     for failure in results.failures:
         print(f"FAILED {failure}", file=sys.stderr)

@@ -1,6 +1,6 @@
 """An API that takes orders, and a worker that confirms them: FastAPI, SQLAlchemy and asyncpg.
 
-pip install pgbaton fastapi uvicorn 'sqlalchemy[asyncio]' asyncpg
+pip install . fastapi uvicorn 'sqlalchemy[asyncio]' asyncpg
 export DATABASE_URL=postgresql://...
 python fastapi_app.py setup
 uvicorn fastapi_app:app

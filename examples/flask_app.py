@@ -1,6 +1,6 @@
 """An application that takes orders, and a worker that confirms them: Flask and SQLAlchemy.
 
-pip install pgbaton flask sqlalchemy
+pip install . flask sqlalchemy
 export DATABASE_URL=postgresql://...
 flask --app flask_app setup
 flask --app flask_app run

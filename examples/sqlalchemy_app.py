@@ -1,6 +1,6 @@
 """Orders in SQLAlchemy, and mails about them that a worker sends.
 
-pip install pgbaton sqlalchemy
+pip install . sqlalchemy
 export DATABASE_URL=postgresql://...
 python sqlalchemy_app.py setup
 python sqlalchemy_app.py order ada@example.com

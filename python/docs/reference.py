@@ -26,10 +26,9 @@ INTRO = """\
 The caller must be a member of the role that its section names, or 42501 is raised. A member of
 pgbaton_operator may call all functions. Pass optional arguments by name: `priority => 150`.
 
-"Raises" names the errors that belong to a function. Besides, a call may raise PB009 where
-[grants](operations.md#tenants) narrow roles to queues, 2202E for an array of several dimensions,
-and 40001 in a transaction under REPEATABLE READ or SERIALIZABLE. [Errors](errors.md) says what
-each of them means.
+Besides the [errors](errors.md) listed, any call may raise PB009 for a
+[queue-restricted role](roles.md#queue-restricted-roles), 2202E for a nested array, and 40001 under
+REPEATABLE READ or SERIALIZABLE. The [glossary](glossary.md) defines the terms.
 """
 FUNCTIONS = """
     select p.proname,

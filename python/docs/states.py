@@ -21,37 +21,34 @@ PICTURE = ROOT / "docs" / "images" / "states.svg"
 
 # The columns of the table: the state that get_job shows, and what it means.
 MEANINGS = {
-    "waiting": ("waiting", "It stands in the line of its key: another job holds the key."),
-    "scheduled": ("pending, with `run_at` ahead", "It was enqueued for later."),
-    "pending": ("pending", "It may be claimed; nobody has had it yet."),
-    "active": ("active", "A worker has it, until its lease ends."),
+    "waiting": ("waiting", "Another job holds its key."),
+    "scheduled": ("pending, with `run_at` ahead", "Enqueued for later."),
+    "pending": ("pending", "Claimable, and never claimed before."),
+    "active": ("active", "Leased to a worker."),
     "retry": (
         "retry, with `run_at` ahead",
-        "An attempt failed; it may be claimed again when its time has come.",
+        "Waiting for its retry delay.",
     ),
-    "due": ("retry", "Its time has come, or a worker gave it back: it may be claimed."),
+    "due": ("retry", "Claimable again after a failure or a release."),
     "unknown_retry": (
         "unknown_retry",
-        "Its lease ended before the worker answered. It may be claimed again, and the worker that "
-        "had it may still complete or fail it until somebody does.",
+        "Its lease expired. The last worker can still finish it until it is claimed again.",
     ),
     "cancelling": (
         "cancelling",
-        "Somebody cancelled it while a worker had it. The worker is told, and acknowledges.",
+        "Cancelled while running; the worker has yet to acknowledge.",
     ),
     "failed": (
         "failed",
-        "It failed for good and is a dead letter. It stays until an operator acts or, if it holds "
-        "no key, until the retention of dead letters is over.",
+        "A dead letter. It stays until an operator acts or, if it holds no key, it expires.",
     ),
-    "completed": ("completed", "It is done."),
-    "skipped": ("failed, resolved as `skipped`", "An operator gave it up: its key goes on."),
-    "unscheduled": ("unscheduled", "It was cancelled or deleted before anybody had it."),
-    "stopped": ("stopped", "It was ended after it had been claimed at least once."),
+    "completed": ("completed", "Succeeded."),
+    "skipped": ("failed, resolved as `skipped`", "Skipped by an operator."),
+    "unscheduled": ("unscheduled", "Cancelled, replaced or deleted before any claim."),
+    "stopped": ("stopped", "Stopped, cancelled or deleted after a claim."),
     "unknown_stopped": (
         "unknown_stopped",
-        "Nobody knows whether it stopped: it was cancelled and its worker never said so, or "
-        "somebody gave it up. A late completion of that worker still counts.",
+        "Cancelled or abandoned without its worker's confirmation. A late completion still counts.",
     ),
 }
 FINAL = ("completed", "skipped", "unscheduled", "stopped", "unknown_stopped")
@@ -111,42 +108,35 @@ NOT_DRAWN = {
 }
 
 INTRO = """\
-# States of a job
+# Job states
 
 <!-- Written by python/docs/states.py from pgtap/scenarios/transitions.pg: change those. -->
 
-A job has one state at a time. `get_job` shows it, and `why_not_running` says what it waits for.
-Every line of this page is a cell of a table that is tested, call by call, on each supported
-PostgreSQL.
+`get_job` shows a job's state, and `why_not_running` explains what it is waiting for.
 
 ![How the states follow each other](images/states.svg)
 
-The picture leaves two things out: a worker whose lease ended may still complete or fail its job
-while nobody else has it, and a job between two attempts can be cancelled. The lists below have
-both.
+The diagram omits late outcomes and cancellation between attempts.
 
-## What each state means
+## States
 
-In a FIFO queue a job keeps its key in the states that the last column marks; meanwhile the next
-job of the key waits. In a queue with `on_exhausted = 'continue'` a failed job lets its key go.
+The last column applies to FIFO queues. With `on_exhausted => 'continue'`, a failed job frees its
+key. [Key batches](key-batches.md) add transitions for reserved jobs.
 
 """
 MOVES = """
-## How a job moves
+## Transitions
 
-A worker passes the token of its claim. In a standard queue calls with a star may leave it out.
-"Maintenance" happens by itself after a lease has ended; any worker does it.
+Worker calls take the lease token; in a standard queue, starred ones may omit it. "Maintenance"
+is the automatic recovery of an expired lease.
 
 """
 REFUSALS = """\
-## What is refused
+## Refused calls
 
-Every other call changes nothing, and says so. A call for one job raises [PB003](errors.md) when
-the state does not allow it, and [PB004](errors.md) when the token is not that of the claim that
-has the job. Calls for several jobs return `invalid_state` or `lease_lost` for each. While a job
-is cancelling, `start_jobs`, `report_progress` and `extend_leases` answer its worker with
-`cancel_requested`. The whole table, state by state and call by call, is in
-`pgtap/scenarios/transitions.pg`.
+Other calls change nothing. They raise [PB003](errors.md) for a wrong state and PB004 for a wrong
+token; batch calls return `invalid_state` or `lease_lost`. For a cancelling job, `start_jobs`,
+`report_progress` and `extend_leases` return `cancel_requested`.
 """
 
 

@@ -247,7 +247,7 @@ def test_values_of_all_kinds_are_enqueued(dsn: str, conn: Conn, language: Langua
 
 
 def test_the_session_of_the_page(dsn: str) -> None:
-    found = steps(PAGE)
+    found = steps(PAGE.with_name("protocol.md"))
     printed = run(dsn, found)
     assert len(found) == 9
     for step, out in zip(found, printed, strict=True):

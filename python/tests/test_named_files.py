@@ -88,7 +88,7 @@ def test_what_a_page_names_is_there(page: Path) -> None:
 
 def test_the_roads_of_the_architecture_name_functions() -> None:
     text = (ROOT / "ARCHITECTURE.md").read_text("utf-8")
-    roads = text.split("## The roads of a job")[1].split("\n## ")[0]
+    roads = text.split("## Code paths")[1].split("\n## ")[0]
     named = re.findall(r"`([a-z]+/_?\w+)`", roads)
     files = {f"{f.parent.name}/{f.stem}" for f in _assemble.function_files(ROOT)}
     assert len(named) > 20

@@ -51,10 +51,10 @@ RUN_BY = {
     ("docs/languages.md", "java"): "test_languages.py",
     ("docs/languages.md", "js"): "test_languages.py",
     ("docs/languages.md", "sh"): "test_languages.py",
-    ("docs/languages.md", "sql"): "test_languages.py",
+    ("docs/protocol.md", "sql"): "test_languages.py",
     ("docs/metrics.md", "sh"): HERE,
     ("docs/metrics.md", "python"): HERE,
-    ("docs/operations.md", "sql"): "upgrade/test_pg_upgrade.py",
+    ("docs/backups.md", "sql"): "upgrade/test_pg_upgrade.py",
     ("docs/python.md", "python"): "test_python_docs.py",
     ("docs/scale.md", "python"): "spark/test_scale.py",
     ("docs/spark.md", "python"): "spark/test_spark_pages.py",
@@ -74,7 +74,16 @@ RUN_BY = {
     ("docs/workflows.md", "python"): "test_workflows.py",
     ("docs/workflows.md", "sql"): "test_workflows.py",
     ("docs/worker.md", "python"): "worker/test_worker_docs.py",
-    ("docs/worker.md", "yaml"): HERE,
+    ("docs/deployment.md", "yaml"): HERE,
+    ("docs/finding-jobs.md", "sql"): HERE,
+    ("docs/deployment.md", "python"): "worker/test_worker_docs.py",
+    ("docs/codecs.md", "python"): "worker/test_worker_docs.py",
+    ("docs/streams.md", "python"): "worker/test_worker_docs.py",
+    ("docs/task-arguments.md", "python"): "worker/test_tasks_docs.py",
+    ("docs/schedules.md", "python"): "worker/test_tasks_docs.py",
+    ("docs/observability.md", "python"): "worker/test_tasks_docs.py",
+    ("docs/deduplication.md", "python"): "test_python_docs.py",
+    ("docs/custom-workers.md", "python"): "test_python_docs.py",
 }
 # Lines that no test runs: what they start is run by make check itself, or changes the machine.
 NOT_RUN = {
@@ -234,6 +243,16 @@ def test_the_metrics_of_the_guide(dsn: str) -> None:
         assert b"pgbaton_up 1.0" in generate_latest(names["registry"])
 
 
+def test_the_search_of_the_guide(dsn, conn):
+    with Client(dsn) as client:
+        client.create_queue("mail", max_attempts=1)
+        late, _ = client.enqueue_batch("mail", ["read timeout", "refused"])
+        for job in client.claim_job_batch("worker", ["mail"]):
+            client.fail_job(job.id, job.payload, job.lease_token)
+    [query] = blocks("docs/finding-jobs.md", "sql")
+    assert conn.execute(query).fetchall() == [(late, "mail", "failed", "read timeout")]
+
+
 def bash(script: str) -> str:
     done = subprocess.run(
         ["bash", "-e"],
@@ -285,7 +304,7 @@ def free_port() -> int:
 
 
 def test_the_yaml_of_the_worker_page() -> None:
-    [text] = blocks("docs/worker.md", "yaml")
+    [text] = blocks("docs/deployment.md", "yaml")
     [container] = yaml.safe_load(text)["spec"]["containers"]
     assert container["command"][-2:] == ["--health", ":8080"]
     probes = {container[f"{kind}Probe"]["httpGet"]["path"] for kind in ("liveness", "readiness")}

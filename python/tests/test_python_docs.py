@@ -1,4 +1,4 @@
-"""The examples of docs/python.md run, one after the other, and do what the page says."""
+"""The examples of the client's guides run, one after the other, and do what the pages say."""
 
 from __future__ import annotations
 
@@ -15,6 +15,8 @@ PAGE = _assemble.source_root() / "docs" / "python.md"
 def test_the_examples_run(dsn: str, capsys: pytest.CaptureFixture[str]) -> None:
     names: dict[str, Any] = {"DSN": dsn}
     *before, last = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    for name in ("deduplication.md", "custom-workers.md"):
+        before += re.findall(r"```python\n(.*?)```", PAGE.with_name(name).read_text(), re.DOTALL)
     for example in before:
         exec(example, names)  # noqa: S102
     said = capsys.readouterr().out

@@ -90,7 +90,7 @@ def fresh_environment(venv: Path) -> dict[str, str]:
 
 def install(environment: dict[str, str], wanted: list[str], wheel: Path) -> None:
     """With the pip of the tests, since a pip of its own would take seconds."""
-    named = [re.sub(r"^pgbaton(?=$|\[)", str(wheel), word) for word in wanted]
+    named = [re.sub(r"^(?:\.|pgbaton)(?=$|\[)", str(wheel), word) for word in wanted]
     assert named != wanted, wanted
     python = environment["PATH"].partition(os.pathsep)[0] + "/python"
     pip = [sys.executable, "-m", "pip", "--python", python, "install", "-qq", "--no-compile"]

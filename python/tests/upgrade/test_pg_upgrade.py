@@ -24,7 +24,7 @@ from pgbaton.install import install
 
 pytestmark = pytest.mark.proof
 
-PAGE = _assemble.source_root() / "docs" / "operations.md"
+PAGE = _assemble.source_root() / "docs" / "backups.md"
 BINDIRS = sorted(find_bindirs(), key=lambda bindir: bindir.major)
 
 
@@ -40,7 +40,7 @@ def server_of(major_index: int) -> Iterator[Server]:
 
 
 def without_marks() -> bytes:
-    """What docs/operations.md says is to be done first."""
+    """What docs/backups.md says is to be done first."""
     blocks = re.findall(r"```sql\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)
     [statement] = [block for block in blocks if "pg_attribute" in block]
     return statement.encode()

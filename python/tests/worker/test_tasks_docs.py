@@ -1,4 +1,4 @@
-"""The examples of docs/tasks.md and docs/hooks.md run, and do what the pages say."""
+"""The examples of the guides to tasks and hooks run, and do what the pages say."""
 
 from __future__ import annotations
 
@@ -20,6 +20,10 @@ import structlog
 from pgbaton import Client, Counts, Worker, _assemble, task
 
 DOCS = _assemble.source_root() / "docs"
+PAGES = {
+    "tasks": ("tasks.md", "task-arguments.md", "schedules.md"),
+    "hooks": ("hooks.md", "observability.md"),
+}
 SENTRY_2 = sentry_sdk.consts.VERSION.startswith("2.")
 Page = Callable[[str], ModuleType]
 
@@ -41,7 +45,7 @@ def page(
     )
 
     def read(name: str) -> ModuleType:
-        text = (DOCS / f"{name}.md").read_text("utf-8")
+        text = "".join((DOCS / file).read_text("utf-8") for file in PAGES[name])
         examples = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
         assert len(examples) == text.count("```python")
         module = f"{name}_page"

@@ -1,4 +1,4 @@
-"""The examples of docs/worker.md run, and do what the page says."""
+"""The examples of the worker's guides run, and do what the pages say."""
 
 from __future__ import annotations
 
@@ -17,13 +17,14 @@ from workers import running, wait_for_state, wait_until
 
 from pgbaton import Client, _assemble
 
-PAGE = _assemble.source_root() / "docs" / "worker.md"
+PAGES = ("worker.md", "deployment.md", "codecs.md", "streams.md")
+TEXT = "".join((_assemble.source_root() / "docs" / name).read_text("utf-8") for name in PAGES)
 
 
 @pytest.fixture
 def page(dsn: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
     """The examples as one module, which the process of a handler can import too."""
-    examples = re.findall(r"```python\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)
+    examples = re.findall(r"```python\n(.*?)```", TEXT, re.DOTALL)
     source = [f"DSN = DIRECT_DSN = {dsn!r}\n", *examples]
     (tmp_path / "worker_page.py").write_text("".join(source), "utf-8")
     monkeypatch.syspath_prepend(str(tmp_path))
@@ -77,7 +78,7 @@ def test_payloads_of_ones_own_types(client: Client, page: ModuleType) -> None:
         wait_for_state(client, good, "completed")
         wait_for_state(client, bad, "failed")
     assert client.get_job(good).result == {"order_id": 17, "weight": "3.50"}
-    [promised] = re.findall(r"^pgbaton\.CodecError: .*$", PAGE.read_text("utf-8"), re.MULTILINE)
+    [promised] = re.findall(r"^pgbaton\.CodecError: .*$", TEXT, re.MULTILINE)
     assert client.get_job(bad).error_message == promised.replace("job 5", f"job {bad}")
 
 
