@@ -78,12 +78,19 @@ nav:
       - workflows.md
       - limits.md
       - key-batches.md
+  - Spark:
+      - Enqueueing: spark.md
+      - spark-data-source.md
+      - spark-streams.md
+      - spark-claims.md
+      - spark-runs.md
+      - spark-jdbc.md
+      - spark-clusters.md
   - Integrations:
       - django.md
       - fastapi.md
       - flask.md
       - sqlalchemy.md
-      - spark.md
       - http.md
       - languages.md
   - Production:

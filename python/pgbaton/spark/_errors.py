@@ -79,7 +79,7 @@ def missing_package(name: str) -> ImportError:
         what = f"install {name} in the Python that spark.pyspark.python names, or pass --archives"
     return ImportError(
         f"Spark's Python workers have no {name}: set PYSPARK_PYTHON to {sys.executable} where they "
-        f"are on this machine, else {what} (docs/spark.md, Shipping)",
+        f"are on this machine, else {what} (docs/spark-clusters.md)",
         name=name,
     )
 

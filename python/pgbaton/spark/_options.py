@@ -34,20 +34,20 @@ OPTIONS = (
     Option("dsn_read", "the dsn", BOTH_READS, "where to read instead, for example a standby"),
     Option("queue", "all; required to write", ALL_USES, "the queue"),
     Option("jobs", "finished", ("read",), "finished, live or all"),
-    Option("columns", "all", BOTH_READS, "names with commas between: only these are read"),
-    Option("state", "every", ("read",), "only jobs in this state; several with commas between"),
-    Option("job_type", "every", ("read",), "only jobs of this type"),
-    Option("since", "", ("read",), "only jobs that ended (live, all: were created) then or later"),
-    Option("until", "", ("read",), "only jobs that ended (live, all: were created) before that"),
-    Option("ids", "every", ("read",), "only these jobs: numbers with commas between"),
-    Option("partitions", "8", BOTH_READS, "how many tasks read side by side, at most"),
-    Option("snapshot", "", ("read",), "id of a `snapshot(dsn)`: the moment to read at"),
+    Option("columns", "all", BOTH_READS, "comma-separated columns to fetch"),
+    Option("state", "all", ("read",), "comma-separated states"),
+    Option("job_type", "all", ("read",), "only jobs of this type"),
+    Option("since", "", ("read",), "finished (live, all: created) at or after this time"),
+    Option("until", "", ("read",), "finished (live, all: created) before this time"),
+    Option("ids", "all", ("read",), "comma-separated job ids"),
+    Option("partitions", "8", BOTH_READS, "maximum number of reading tasks"),
+    Option("snapshot", "", ("read",), "id of a `snapshot(dsn)` to read from"),
     Option("startingOffsets", "earliest", ("readStream",), "earliest or latest"),
-    Option("maxJobsPerTrigger", "no limit", ("readStream",), "about how many jobs a batch has"),
-    Option("run_id", "a new one", ("write",), "name of the run: sent again, it adds nothing"),
+    Option("maxJobsPerTrigger", "no limit", ("readStream",), "approximate jobs per batch"),
+    Option("run_id", "a new one", ("write",), "name of the run; repeating it adds nothing"),
     Option("stream_id", "required", ("writeStream",), "name of the stream"),
     Option("on_bad_rows", "fail", BOTH_WRITES, "fail, or aside: enqueue the others"),
-    Option("bad_rows_queue", "", BOTH_WRITES, "where rows go that are put aside: a standard queue"),
+    Option("bad_rows_queue", "", BOTH_WRITES, "standard queue that receives bad rows"),
     Option("bad_rows_table", "", BOTH_WRITES, "or a table of the same database"),
     Option("on_changed_batch", "fail", ("writeStream",), "fail, or skip a replay with other rows"),
 )
@@ -168,8 +168,8 @@ def instant(options: Mapping[str, str], name: str) -> datetime | None:
 
 
 def table() -> str:
-    """All public options, as docs/spark.md shows them."""
-    head = ("option", "default", *ALL_USES, "says")
+    """All public options, as docs/spark-data-source.md shows them."""
+    head = ("option", "default", *ALL_USES, "meaning")
     lines = [" | ".join(head), "|".join(["---", "---", *[":-:"] * len(ALL_USES), "---"])]
     for option in OPTIONS:
         marks = ["x" if use in option.uses else "" for use in ALL_USES]

@@ -238,7 +238,7 @@ def test_producers_and_the_labels_of_each_other(
 ) -> None:
     for f, g in itertools.product(PRODUCING, repeat=2):
         if {f, g} == {"enqueue_inbox"} and strangers[0].policy != "standard":
-            continue  # writers of keys through the view take turns: docs/spark.md says why
+            continue  # writers of keys through the view take turns: see docs/spark-jdbc.md
         meet(strangers, f, g)
     sound()
 

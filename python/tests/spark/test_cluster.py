@@ -54,7 +54,7 @@ def test_executors_without_pgbaton(
         assert found[way] == (
             "ImportError: Spark's Python workers have no pgbaton: set PYSPARK_PYTHON to "
             f"{sys.executable} where they are on this machine, else pass --py-files with the file "
-            "that `pgbaton spark-zip` writes (docs/spark.md, Shipping)"
+            "that `pgbaton spark-zip` writes (docs/spark-clusters.md)"
         )
     # Nothing was claimed meanwhile, and JDBC needs no Python on the executors.
     assert (found["by_jdbc"], found["running"]) == (5, 0)

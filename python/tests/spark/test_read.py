@@ -280,7 +280,8 @@ def test_bad_options_are_named(spark: SparkSession, dsn: str, queues: None) -> N
 
 
 def test_the_guide_has_the_table_of_options() -> None:
-    assert _options.table() in (source_root() / "docs" / "spark.md").read_text("utf-8")
+    page = source_root() / "docs" / "spark-data-source.md"
+    assert _options.table() in page.read_text("utf-8")
 
 
 # One moment ---------------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-"""The examples of docs/spark.md and that of README.md run, and do what the pages say."""
+"""The examples of the Spark pages and of README.md run, and do what the pages say."""
 
 from __future__ import annotations
 
@@ -47,10 +47,12 @@ def test_the_examples_of_the_guide(
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    (
-        write, stream, for_each, compare, follow, work_off, ended, rows_after, after, inbox,
-        by_stripe,
-    ) = examples("docs/spark.md")  # fmt: skip
+    [write] = examples("docs/spark.md")
+    stream, for_each, follow = examples("docs/spark-streams.md")
+    [compare] = examples("docs/spark-data-source.md")
+    [work_off] = examples("docs/spark-claims.md")
+    ended, rows_after, after = examples("docs/spark-runs.md")
+    inbox, by_stripe = examples("docs/spark-jdbc.md")
     for queue in ("flights", "orders"):
         conn.execute("select pgbaton.create_fifo_queue(%s)", [queue])
     conn.execute("select pgbaton.create_queue('mail')")

@@ -150,7 +150,7 @@ def test_a_batch_has_about_as_many_jobs_as_is_said(
 def test_what_the_progress_of_a_stream_says(
     spark: SparkSession, dsn: str, conn: Conn, claimed: tuple[list[int], int], tmp_path: Path
 ) -> None:
-    """As docs/spark.md has it."""
+    """As docs/spark-streams.md has it."""
     ids, token = claimed
     complete(conn, ids, token)
     register(spark)
