@@ -55,6 +55,7 @@ lint: $(VENV)/.dev ## check style and types; changes nothing
 	$(VENV)/bin/ruff format --check .
 	$(PY) python/make_sync.py --check
 	$(PY) python/docs/states.py --check
+	$(VENV)/bin/lint-imports --no-cache --no-logo
 	$(VENV)/bin/mypy
 
 fmt: $(VENV)/.dev ## format Python and the SQL outside function bodies
