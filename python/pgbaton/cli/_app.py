@@ -44,11 +44,11 @@ COMMANDS: list[Callable[..., None]] = [
     _setup.demo,
 ]
 GROUPS: dict[str, tuple[str, list[Callable[..., None]]]] = {
-    "queue": ("Make and manage queues.", _queues.COMMANDS),
-    "job": ("Look at single jobs and repair them.", _jobs.COMMANDS),
+    "queue": ("Create and manage queues.", _queues.COMMANDS),
+    "job": ("Inspect and repair jobs.", _jobs.COMMANDS),
     "dlq": ("Dead letters: jobs that have failed.", _dead.COMMANDS),
     "schedule": ("Jobs at the times of a cron expression.", _schedules.COMMANDS),
-    "worker": ("Run workers and see them.", _workers.COMMANDS),
+    "worker": ("Start and list workers.", _workers.COMMANDS),
     "db": ("The embedded database, or the server that PGBATON_DSN names.", _database.COMMANDS),
 }
 

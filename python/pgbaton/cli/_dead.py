@@ -28,7 +28,7 @@ from pgbaton.cli._jobs import DryRun, Ids, Reason, needs_one
 
 def list_(
     queue: MaybeQueue = None,
-    limit: Annotated[int, typer.Option(min=1, help="Rows at most.")] = 50,
+    limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 50,
     offset: Annotated[int, typer.Option(min=0, help="Rows to skip.")] = 0,
     dsn: Dsn = "",
     as_json: AsJson = False,
@@ -66,7 +66,7 @@ def requeue(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Enqueue failed jobs anew, at the end of their line; job retry keeps id and place instead."""
+    """Enqueue failed jobs again, last in their key; job retry keeps id and position."""
     needs_one(jobs, search, dry_run, reason)
     if not jobs:
         with client_of(dsn) as client:
@@ -85,7 +85,7 @@ def requeue(
 def purge(
     queue: MaybeQueue = None,
     force: Annotated[
-        bool, typer.Option("--force", help="Also those that hold a key, which then goes on.")
+        bool, typer.Option("--force", help="Also those that hold a key, which unblocks it.")
     ] = False,
     yes: Yes = False,
     dsn: Dsn = "",

@@ -77,29 +77,23 @@ def enqueue(
     ] = None,
     priority: Annotated[int | None, typer.Option(help="Larger runs first.")] = None,
     job_type: Annotated[
-        str | None, typer.Option("--type", "--job-type", help="Workers may ask for it.")
+        str | None, typer.Option("--type", "--job-type", help="Job type, for workers to filter by.")
     ] = None,
     tag: Annotated[
-        list[str] | None, typer.Option(help="Workers may ask for it; repeat the option.")
+        list[str] | None, typer.Option(help="Tag, for workers to filter by; repeat the option.")
     ] = None,
     run_at: Annotated[
         str | None,
-        typer.Option(
-            "--at", "--run-at", help="Run not before this time, ISO 8601; local without a zone."
-        ),
+        typer.Option("--at", "--run-at", help="Earliest start, ISO 8601; local without a zone."),
     ] = None,
-    delay: Annotated[
-        str | None, typer.Option(help="Run not before this interval from now.")
-    ] = None,
+    delay: Annotated[str | None, typer.Option(help="Delay before the job may start.")] = None,
     max_attempts: Annotated[
         int | None, typer.Option(help="Attempts at most, instead of the queue's.")
     ] = None,
-    dedup_id: Annotated[str | None, typer.Option(help="Your own id of the job.")] = None,
+    dedup_id: Annotated[str | None, typer.Option(help="Deduplication id.")] = None,
     after: Annotated[
         list[int] | None,
-        typer.Option(
-            metavar="JOB", help="Run not before this job has completed; repeat the option."
-        ),
+        typer.Option(metavar="JOB", help="Wait for this job to complete; repeat the option."),
     ] = None,
     on_failed: Annotated[
         str | None,
@@ -107,19 +101,19 @@ def enqueue(
     ] = None,
     header: Annotated[
         list[str] | None,
-        typer.Option(
-            metavar="NAME=VALUE", help="A text that travels with the job; repeat the option."
-        ),
+        typer.Option(metavar="NAME=VALUE", help="A header of the job; repeat the option."),
     ] = None,
     skip_duplicates: Annotated[
         bool,
-        typer.Option("--skip-duplicates", help="For a known job print its id instead of failing."),
+        typer.Option(
+            "--skip-duplicates", help="For a duplicate, print the existing id instead of failing."
+        ),
     ] = False,
     replace_duplicates: Annotated[
         bool,
         typer.Option(
             "--replace-duplicates",
-            help="Take the place of a known job that nobody has claimed, else stand behind it.",
+            help="Replace an unclaimed duplicate; queue behind a claimed one.",
         ),
     ] = False,
     debounce: Annotated[

@@ -55,8 +55,10 @@ def _options(
         str | None, typer.Option(help="Enqueued after this, ISO 8601; local time without a zone.")
     ] = None,
     created_before: Annotated[str | None, typer.Option(help="Enqueued before this.")] = None,
-    ended_after: Annotated[str | None, typer.Option(help="Ended or failed after this.")] = None,
-    ended_before: Annotated[str | None, typer.Option(help="Ended or failed before this.")] = None,
+    ended_after: Annotated[str | None, typer.Option(help="Finished or failed after this.")] = None,
+    ended_before: Annotated[
+        str | None, typer.Option(help="Finished or failed before this.")
+    ] = None,
 ) -> JobSearch:
     wanted = {
         "queue": queue,

@@ -47,10 +47,10 @@ LIST_COLUMNS = [
 
 @filtered
 def list_(
-    limit: Annotated[int, typer.Option(min=1, max=10_000, help="Jobs at most.")] = 50,
+    limit: Annotated[int, typer.Option(min=1, max=10_000, help="Maximum number of jobs.")] = 50,
     after: Annotated[
         str | None,
-        typer.Option(help="Go on where the list before this one ended, with the same filter."),
+        typer.Option(help="Continue a previous listing that had the same filter."),
     ] = None,
     oldest_first: Annotated[
         bool, typer.Option("--oldest-first", help="The oldest first, instead of the latest.")
@@ -60,7 +60,7 @@ def list_(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Jobs, live and ended, that fit a filter."""
+    """List live and finished jobs that match a filter."""
     with client_of(dsn) as client:
         page = found(client, search, limit, after, oldest_first)
         jobs = client.list_jobs(page.job_ids)
@@ -77,7 +77,7 @@ def show(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """All that is known of a job: its attempts, what it waits for, and who waits for it."""
+    """Show a job with its attempts, dependencies and dependents."""
     with client_of(dsn) as client:
         info = client.get_job(job)
         tried = client.job_attempts(job, attempts) if attempts else []
@@ -131,7 +131,7 @@ Ids: TypeAlias = Annotated[
 ]
 Reason: TypeAlias = Annotated[str | None, typer.Option(help="With a filter: for the audit.")]
 DryRun: TypeAlias = Annotated[
-    bool, typer.Option("--dry-run", help="With a filter: only say how many jobs fit.")
+    bool, typer.Option("--dry-run", help="With a filter: only count the matching jobs.")
 ]
 
 
@@ -158,7 +158,7 @@ def retry(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Run failed jobs again: same id, same place in their key."""
+    """Run failed jobs again: same id, same position in their key."""
     needs_one(jobs, search, dry_run, reason)
     if jobs:
         with transaction_of(dsn) as client:
@@ -211,7 +211,7 @@ def reschedule(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Move jobs that nobody has claimed, or that wait for their time or a retry."""
+    """Change the start time of unclaimed, delayed or retrying jobs."""
     needs_one(jobs, search, dry_run, reason)
     run_at = instant(at)
     if jobs:
@@ -234,7 +234,7 @@ def priority(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Change the priority of jobs that nobody has claimed, or that wait for time or retry."""
+    """Change the priority of unclaimed, delayed or retrying jobs."""
     needs_one(jobs, search, dry_run, reason)
     if jobs:
         _move(jobs, dsn, as_json, lambda c, queue, job: c.change_priority(queue, job, to))
@@ -310,7 +310,7 @@ def delete(
     for_good: Annotated[
         bool,
         typer.Option(
-            "--for-good", help="Remove ended and failed jobs, with all that is known of them."
+            "--for-good", help="Permanently erase finished and failed jobs, with their history."
         ),
     ] = False,
     reason: Reason = None,

@@ -15,18 +15,18 @@ from pgbaton.cli._stop import Stop
 
 
 def metrics(
-    once: Annotated[bool, typer.Option("--once", help="Print them and end.")] = False,
+    once: Annotated[bool, typer.Option("--once", help="Print the metrics and exit.")] = False,
     port: Annotated[int, typer.Option(min=0, max=65535, help="Where to serve /metrics.")] = 9187,
     host: Annotated[str, typer.Option(help="Address to listen on.")] = "127.0.0.1",
     keys: Annotated[
         int,
         typer.Option(
             min=0,
-            help="How many FIFO keys to name, those with the longest lines; each is a series.",
+            help="Export this many FIFO keys with the largest backlogs, a series each.",
         ),
     ] = 0,
     max_age: Annotated[
-        float, typer.Option(min=0, help="Seconds for which a count of ended jobs is used again.")
+        float, typer.Option(min=0, help="Seconds to cache the counts of finished jobs.")
     ] = 60,
     dsn: Dsn = "",
 ) -> None:

@@ -25,7 +25,7 @@ from pgbaton.models import OnExhausted, QueueInfo, QueuePolicy
 
 Policy: TypeAlias = Annotated[
     QueuePolicy | None,
-    typer.Option(help="What jobs of one key may do side by side.", show_default=False),
+    typer.Option(help="Concurrency policy for jobs sharing a key.", show_default=False),
 ]
 Exhausted: TypeAlias = Annotated[
     OnExhausted | None,
@@ -44,11 +44,11 @@ LongestDelay: TypeAlias = Annotated[
     str | None, typer.Option(help="The longest wait before a retry: an interval.")
 ]
 Lease: TypeAlias = Annotated[
-    str | None, typer.Option(help="How long a claim holds: an interval, for example '5 minutes'.")
+    str | None, typer.Option(help="Lease duration: an interval, for example '5 minutes'.")
 ]
 Retention: TypeAlias = Annotated[
     str | None,
-    typer.Option(help="How long ended jobs are kept: an interval, for example '14 days'."),
+    typer.Option(help="How long finished jobs are kept: an interval, for example '14 days'."),
 ]
 DeadLetterRetention: TypeAlias = Annotated[
     str | None,
@@ -74,7 +74,7 @@ Lanes: TypeAlias = Annotated[
         "--max-lanes", help="Different combinations of priority, job type and tags at most."
     ),
 ]
-Description: TypeAlias = Annotated[str | None, typer.Option(help="A note for people.")]
+Description: TypeAlias = Annotated[str | None, typer.Option(help="Free-text description.")]
 
 
 def create(
@@ -94,7 +94,7 @@ def create(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Make a queue; does nothing when it exists with the same settings."""
+    """Create a queue; does nothing when it exists with the same settings."""
     with client_of(dsn) as client:
         client.create_queue(
             queue,
@@ -190,9 +190,7 @@ def show(queue: Queue, dsn: Dsn = "", as_json: AsJson = False) -> None:
 
 def limit(
     queue: Queue,
-    max_running: Annotated[
-        int | None, typer.Option(help="Jobs that are with workers at once, at most.")
-    ] = None,
+    max_running: Annotated[int | None, typer.Option(help="Maximum number of running jobs.")] = None,
     key_limit: Annotated[
         int | None, typer.Option(help="The same for each key; only for the policy singleton.")
     ] = None,
@@ -308,15 +306,17 @@ def _say_paused(queue: str, key: str | None, is_paused: bool, as_json: bool) -> 
 
 def paused(
     queue: MaybeQueue = None,
-    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Rows at most.")] = 100,
+    limit: Annotated[
+        int, typer.Option("--limit", min=1, max=1000, help="Maximum number of rows.")
+    ] = 100,
     after: Annotated[
         str | None,
-        typer.Option("--after", help="Go on behind this key of QUEUE, the last one of a page."),
+        typer.Option("--after", help="Continue after this key of QUEUE, from the previous page."),
     ] = None,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Keys that are paused: queue resume QUEUE --key KEY lets them go on."""
+    """List paused keys; resume one with queue resume QUEUE --key KEY."""
     with client_of(dsn) as client:
         rows = client.list_paused_keys(queue, limit, after)
     print_rows(rows, ["queue", "singleton_key", "paused_at"], as_json, "no key is paused")

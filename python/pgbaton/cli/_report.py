@@ -42,7 +42,7 @@ def report(
     ] = Path("report.html"),
     dsn: Dsn = "",
 ) -> None:
-    """Write the present state into one HTML file for a ticket, without payloads."""
+    """Write the current state to one HTML file, without payloads."""
     with client_of(dsn) as client:
         page = page_of(client, datetime.now(UTC))
     if str(out) == "-":

@@ -48,13 +48,13 @@ def create(
         str | None, typer.Option("--key", "--singleton-key", help="singleton_key of the jobs.")
     ] = None,
     job_type: Annotated[
-        str | None, typer.Option("--type", "--job-type", help="Workers may ask for it.")
+        str | None, typer.Option("--type", "--job-type", help="Job type, for workers to filter by.")
     ] = None,
     tag: Annotated[list[str] | None, typer.Option(help="Repeat the option.")] = None,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Make a schedule, or replace the one of that name."""
+    """Create a schedule, or replace the one of that name."""
     with client_of(dsn) as client:
         first = client.create_schedule(
             name,
@@ -90,7 +90,7 @@ def list_(dsn: Dsn = "", as_json: AsJson = False) -> None:
 
 
 def enable(name: Name, dsn: Dsn = "", as_json: AsJson = False) -> None:
-    """Let a disabled schedule go on; what it missed is not made up for."""
+    """Enable a schedule; missed runs are skipped."""
     _pause(name, dsn, as_json, paused=False)
 
 
@@ -107,7 +107,7 @@ def _pause(name: str, dsn: str, as_json: bool, paused: bool) -> None:
 
 
 def delete(name: Name, yes: Yes = False, dsn: Dsn = "", as_json: AsJson = False) -> None:
-    """End a schedule; jobs that it enqueued stay."""
+    """Delete a schedule; jobs that it enqueued stay."""
     confirm(f"Delete schedule {name}?", yes)
     with client_of(dsn) as client:
         if not client.drop_schedule(name):

@@ -20,7 +20,7 @@ def serve(
         list[str] | None,
         typer.Option(
             "--queue",
-            help="Make this queue if it is missing; repeat the option for several.",
+            help="Create this queue if it is missing; repeat the option for several.",
         ),
     ] = None,
     tokens: Annotated[
@@ -31,12 +31,10 @@ def serve(
     port: Annotated[int, typer.Option(min=0, max=65535, help="Port to listen on.")] = 8000,
     lock_duration: Annotated[
         int,
-        typer.Option(
-            min=1, help="For a queue that is made: milliseconds for which a message is locked."
-        ),
+        typer.Option(min=1, help="For a new queue: milliseconds for which a message is locked."),
     ] = 30_000,
     backoff_schedule: Annotated[
-        str, typer.Option(help="For a queue that is made: milliseconds before each retry.")
+        str, typer.Option(help="For a new queue: milliseconds before each retry.")
     ] = "1000,5000,10000",
     cleanup_interval: Annotated[
         int, typer.Option(min=0, help="Milliseconds between two runs of maintenance; 0: none.")
@@ -47,18 +45,18 @@ def serve(
     ] = 30,
     connections: Annotated[
         int,
-        typer.Option(min=1, help="Connections to the database at most, beside one that listens."),
+        typer.Option(min=1, help="Maximum database connections, plus one for notifications."),
     ] = 10,
     ping: Annotated[
         float,
         typer.Option(min=0.1, help="Seconds without a message after which a stream sends a ping."),
     ] = 15,
     refresh: Annotated[
-        float, typer.Option(min=0.1, help="Seconds between two looks for the page.")
+        float, typer.Option(min=0.1, help="Refresh interval of the dashboard in seconds.")
     ] = 2,
     dsn: Dsn = "",
 ) -> None:
-    """Serve queues over HTTP and SSE, and a page to watch and repair them, until it is stopped."""
+    """Serve the HTTP gateway, event streams and the dashboard."""
     with extra("http"):
         from pgbaton.http import Settings, read_tokens
         from pgbaton.http._server import prepare

@@ -79,7 +79,7 @@ def demo(
         "pgbaton-demo"
     ),
 ) -> None:
-    """Push a year of flights through Spark and the queue, in a database made anew: pgbaton_demo."""
+    """Push a year of flights through Spark and the queue, in a new database, pgbaton_demo."""
     with extra("demo"):
         from pgbaton.demo import Stuck
         from pgbaton.demo.run import run

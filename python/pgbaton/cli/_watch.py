@@ -60,11 +60,13 @@ def health_table(checks: list[HealthCheck]) -> Table:
 
 def stats(
     queue: MaybeQueue = None,
-    keys: Annotated[bool, typer.Option("--keys", help="Each key of the FIFO queues.")] = False,
+    keys: Annotated[
+        bool, typer.Option("--keys", help="One row per key of the FIFO queues.")
+    ] = False,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """What the jobs of each queue are doing."""
+    """Show job counts by queue and state."""
     with client_of(dsn) as client:
         if keys:
             columns = [
@@ -101,7 +103,7 @@ def blocked(
     ] = False,
     jobs: Annotated[
         bool,
-        typer.Option("--jobs", help="Instead: jobs that wait for a job that failed or is gone."),
+        typer.Option("--jobs", help="List jobs whose dependency failed or was deleted instead."),
     ] = False,
     limit: Annotated[
         int, typer.Option("--limit", min=1, max=1000, help="With --jobs: rows at most.")
@@ -109,7 +111,7 @@ def blocked(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Keys that are held up: by which job, since when, with what error."""
+    """List blocked keys, with the blocking job and its error."""
     if jobs and busy:
         raise typer.BadParameter("--busy is about keys: leave it out, or --jobs")
     with client_of(dsn) as client:
@@ -138,17 +140,19 @@ def audit(
         int | None,
         typer.Option("--job", help="Only what was done to this job.", show_default=False),
     ] = None,
-    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Rows at most.")] = 50,
+    limit: Annotated[
+        int, typer.Option("--limit", min=1, max=1000, help="Maximum number of rows.")
+    ] = 50,
     before_id: Annotated[
         int | None,
         typer.Option(
-            "--before", help="Go on below this id, that of the last row.", show_default=False
+            "--before", help="Continue below this id, from the previous page.", show_default=False
         ),
     ] = None,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Who did what to queues, keys and jobs, and why; the latest first."""
+    """Show the audit log, newest first."""
     with client_of(dsn) as client:
         rows = client.list_audit(queue, job_id, limit, before_id)
     columns = ["id", "at", "actor", "action", "queue", "job_id", "singleton_key", "reason"]

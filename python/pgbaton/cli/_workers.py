@@ -51,9 +51,7 @@ def run(
     ] = None,
     burst: Annotated[
         bool,
-        typer.Option(
-            "--burst", help="End when there is nothing to do; exit with 1 if a job failed for good."
-        ),
+        typer.Option("--burst", help="Exit when idle, with code 1 if a job failed permanently."),
     ] = False,
     health: Annotated[
         str | None,
@@ -135,12 +133,12 @@ COMMANDS: list[Callable[..., Any]] = [run, list_]
 
 def maintain(
     every: Annotated[
-        float | None, typer.Option(min=0.1, help="Run it again and again, so many seconds apart.")
+        float | None, typer.Option(min=0.1, help="Repeat at this interval in seconds.")
     ] = None,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Run the upkeep that workers do: schedules, retries that are due, ended leases, retention."""
+    """Run maintenance: schedules, due retries, expired leases and retention."""
     if every is None:
         with client_of(dsn) as client:
             done = client.run_maintenance()
