@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import UTC, datetime, timedelta
 
 import psycopg
@@ -53,6 +54,6 @@ def test_a_worker_lives_or_not_whatever_the_clock_of_who_looks(
     with console.capture() as captured:
         console.print(screen.render())
     rows = {line.split()[0]: line for line in captured.get().splitlines() if line}
-    assert "3m ago" in rows["stuck"]
+    assert re.search(r" 3m( \d+s)? ago", rows["stuck"])
     assert "ms ago" in rows["alive"] or "s ago" in rows["alive"]
     assert "gone" not in rows
