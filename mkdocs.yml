@@ -123,6 +123,7 @@ nav:
   - Design:
       - guarantees.md
       - performance.md
+      - longevity.md
       - design-notes.md
   - Project:
       - Architecture: architecture.md

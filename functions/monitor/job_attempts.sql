@@ -15,7 +15,7 @@ begin
     return query
     with failed as (
         select distinct on (e.attempt) e.* from pgbaton.job_error as e
-        where e.job_id = job_attempts.job_id and e.day = v_day
+        where e.job_id = job_attempts.job_id and e.day in (v_day, pgbaton._moved_day(v_day))
         order by e.attempt, e.failed_at desc
     )
     select

@@ -9,7 +9,7 @@ declare
     v_counted_at timestamptz;
 begin
     perform pgbaton._check_duration('max_age', max_age);
-    perform pgbaton._count_days(coalesce(max_age, '1 minute'));
+    perform pgbaton._update_totals(coalesce(max_age, '1 minute'));
     select d.counted_at into v_counted_at from pgbaton.counted_day as d where d.day = '-infinity';
     return query
     with counted as (
@@ -17,7 +17,7 @@ begin
             c.queue_id, c.name, c.class, sum(c.jobs)::bigint as jobs, sum(c.seconds) as seconds,
             c.name not in ('failed_attempt', 'blocked', 'waited', 'enqueued') and c.class >= 0 as has_run
         from pgbaton.job_count as c
-        where v_queue_ids is null or c.queue_id = any (v_queue_ids)
+        where c.day = '-infinity' and (v_queue_ids is null or c.queue_id = any (v_queue_ids))
         group by c.queue_id, c.name, c.class
     ), by_class as (
         select
@@ -63,8 +63,8 @@ comment on function pgbaton.job_totals(text, interval) is
 and histograms of run times, of how long jobs waited to be claimed, and of how long failing jobs blocked their keys.
 
 It is for counters of a monitoring system: they never go down. They are counted from the history that retention keeps,
-so the first call must come before a day is dropped, and jobs that delete_jobs removes before they were counted are
-missing. Only lease_losses is counted at once and is always up to date.
-max_age: how old the answer may be. Counting reads the days in which something changed, at most a twentieth of the
-time, and the live jobs.
+so jobs that retention or delete_jobs removes before they were counted are missing. Only lease_losses is counted at once
+and is always up to date.
+max_age: how old the answer may be. Counting reads what ended since half an hour before the last count, and the live
+jobs, at most a twentieth of the time.
 Raises PB001, 22004 or 22023.';

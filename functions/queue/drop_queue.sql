@@ -21,7 +21,7 @@ begin
     -- Whatever refers to it is there now: who adds a grant locks its row. After the spans, as who fails a job does.
     perform from pgbaton.queue as q where q.id = v_queue.id for update;
     perform pgbaton._require_other_grants(v_queue);
-    -- What of its days is left in job and job_history belongs to nobody then, and goes with its day.
+    -- What is left in job and job_history belongs to nobody then, and retention deletes it.
     delete from pgbaton.span as s where s.queue_id = v_queue.id;
     delete from pgbaton.baton_release as r where r.queue_id = v_queue.id and r.parent_id is null;
     delete from pgbaton.deferred_release as d where d.queue_id = v_queue.id;

@@ -8,15 +8,16 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_now constant timestamptz := pgbaton._now();
+    v_now timestamptz := pgbaton._now();
     v_done jsonb := jsonb '{
         "keys_healed": 0, "made_due": 0, "recovered": 0, "lanes_rewound": 0, "dead_letters_expired": 0, "scheduled": 0,
-        "partitions_added": 0, "days_dropped": 0
+        "jobs_expired": 0, "partitions_added": 0, "days_dropped": 0
     }';
     v_late text[];
     v_failed jsonb;
     v_step text;
     v_one jsonb;
+    v_has_timed_out boolean := false;
 begin
     if not pg_try_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 0) then
         return jsonb_build_object('skipped', 'another session is at it');
@@ -24,10 +25,15 @@ begin
     if once_a_minute and pgbaton._was_maintained(date_bin('1 minute', v_now, 'epoch'), v_now) then
         return jsonb_build_object('skipped', 'it was done in this minute');
     end if;
+    if pgbaton._try_step('sequences', v_now) -> 'behind' = 'true' then
+        return jsonb_build_object('skipped', 'sequences are behind: see repair_sequences()');
+    end if;
     v_one := pgbaton._try_step('failures of late', v_now);
     v_failed := coalesce(v_one -> 'failed', '{}');
     v_late := array(select jsonb_array_elements_text(v_one -> 'names'));
     foreach v_step in array array[
+        -- First, since they may take seconds, and later steps lock what producers and workers need.
+        'retention', 'orphans', 'jobs of old days',
         'log of blocked keys', 'ends of blocks', 'blocks of long ago', 'dedup ids', 'rows staged by Spark',
         'runs of Spark', 'sleepers', 'sleepers that are gone', 'workers', 'lease losses', 'keys', 'rates of keys',
         'starts of keys', 'suspect jobs', 'sweep', 'clock',
@@ -35,10 +41,25 @@ begin
         'dead letters', 'schedules',
         -- After the steps that wait for producers, since producers may wait for this one.
         'key locks', 'note of the time',
-        -- Last, since they keep everybody out of tables until the end.
-        'partitions', 'days', 'inbox'
+        -- Last, since they keep others out until the end.
+        'idle lanes', 'days', 'inbox'
     ] loop
-        v_one := pgbaton._try_rows(v_step, v_now, v_late);
+        begin
+            v_one := pgbaton._try_rows(v_step, v_now, v_late);
+        exception
+            when query_canceled then
+                -- The timeout comes once, and costs one step: else a slow one would stop the schedules for good.
+                if v_has_timed_out or not pgbaton._has_timed_out() then
+                    raise;
+                end if;
+                v_has_timed_out := true;
+                v_one := jsonb_build_object('failed', jsonb_build_object(
+                    v_step, jsonb_build_object('code', sqlstate, 'message', sqlerrm)
+                ));
+        end;
+        if v_step = 'jobs of old days' then
+            v_now := pgbaton._now();
+        end if;
         v_done := v_done || (v_one - 'failed');
         v_failed := v_failed || coalesce(v_one -> 'failed', '{}');
     end loop;
@@ -57,14 +78,14 @@ begin
 end;
 $$;
 comment on function pgbaton.run_maintenance(boolean) is
-'Upkeep for once a minute, cheap when there is nothing to do: runs schedules, makes partitions ahead and drops old
-days, makes due jobs claimable, recovers ended leases, passes on keys, repairs what a crash has left, expires dead
-letters, logs long blocks, and forgets workers that were silent for a day. Returns what it did; a narrowed role only
-learns which steps failed.
+'Upkeep for once a minute, cheap when there is nothing to do: runs schedules, deletes finished jobs past their retention
+and unused lanes, makes due jobs claimable, recovers ended leases, passes on keys, repairs what a crash has left,
+expires dead letters, logs long blocks, forgets workers that were silent for a day, and removes the daily partitions of
+earlier versions. Returns what it did (partitions_added is always 0); a narrowed role only learns which steps failed.
 
-It does nothing while another session is at it or, with once_a_minute, as each Worker calls it, when it was done since
-the full minute. Call it in its own transaction: new and dropped partitions lock their tables until it ends. Days are
-dropped under READ COMMITTED only; under another level, old days are named under failed.
+It does nothing while another session is at it, while sequences are behind or, with once_a_minute, as each Worker calls
+it, when it was done since the full minute. Call it in its own transaction, under READ COMMITTED. Retention takes up to
+five seconds of a call, or a third of statement_timeout; a step that reaches the timeout fails alone.
 
 Each step is independent of the others, and so is each row in it; it waits at most 200 ms for a lock. A failure does
 not hinder the others: it is named under failed with its SQLSTATE and message, and health() warns until it is done. A

@@ -171,6 +171,7 @@ insert into call values
 ('pause_schedule', 'operate', $$pgbaton.pause_schedule('their schedule')$$, 'PB009'),
 ('drop_schedule', 'operate', $$pgbaton.drop_schedule('their schedule')$$, 'PB009'),
 ('list_schedules', 'operate', $$pgbaton.list_schedules()$$, ''),
+('repair_sequences', 'operate', $$pgbaton.repair_sequences()$$, 'PB009'),
 ('kv_delete', 'operate', $$pgbaton.kv_delete('{secret}')$$, '(false)'),
 -- monitor
 ('job_attempts', 'monitor', $$pgbaton.job_attempts(<active>)$$, 'PB002'),
@@ -289,7 +290,7 @@ select pgbaton.grant_queue('tap_narrow', q, :'action') from unnest('{theirs,thei
 select is_empty(
     $$select name, statement from answer
       where name not in ('grant_queue', 'revoke_queue', 'pause_schedule', 'run_schedule', 'drop_schedule')
-      and pg_temp.outcome('tap_narrow', statement) like 'PB009%'$$,
+      and name <> 'repair_sequences' and pg_temp.outcome('tap_narrow', statement) like 'PB009%'$$,
     'granted on these queues, none of it is PB009, but for what needs all queues'
 );
 select is(pgbaton.revoke_queue('tap_narrow', 'theirs', :'action'), true, 'revoke_queue says that there was a grant');

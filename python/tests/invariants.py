@@ -195,13 +195,11 @@ def empty_public(conn: psycopg.Connection[Any]) -> None:
 
 
 def empty(conn: psycopg.Connection[Any]) -> None:
-    """Leaves tables without rows, sequences at their start, and a partition for each day."""
+    """Leaves tables without rows and sequences at their start."""
     conn.execute("""
         do $$
         declare
             v_table regclass;
-            v_parent text;
-            v_day date;
         begin
             for v_table in
                 select c.oid from pg_class as c
@@ -214,18 +212,6 @@ def empty(conn: psycopg.Connection[Any]) -> None:
             perform setval(s.seqrelid, s.seqstart, false) from pg_sequence as s
             inner join pg_class as c on c.oid = s.seqrelid
             where c.relnamespace = 'pgbaton'::regnamespace;
-            -- A test that moved its clock on may have dropped that of today.
-            for v_parent, v_day in
-                select t.name, pgbaton._day(pgbaton._now()) + d.ahead
-                from unnest(array['job', 'job_history', 'job_report', 'job_error']) as t (name)
-                cross join generate_series(0, 3) as d (ahead)
-                where not pgbaton._is_extension()
-            loop
-                continue when to_regclass(
-                    format('pgbaton.%I', v_parent || to_char(v_day, '_YYYYMMDD'))
-                ) is not null;
-                perform pgbaton._add_day(v_parent, v_day);
-            end loop;
         end
         $$
     """)

@@ -505,6 +505,7 @@ def bury(client: Client) -> None:
     assert [e.key for e in client.kv_list(["letters"])] == [["letters", str(n)] for n in range(4)]
     assert client.kv_delete(["letters", "1"])
     assert not client.kv_delete(["letters", "1"])
+    assert client.repair_sequences() == 0
     assert client.kv_get(["letters", "1"]) is None
 
     page = client.find_jobs({"queue": "letters", "states": ["failed"]}, 3, oldest_first=True)

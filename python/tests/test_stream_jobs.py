@@ -439,6 +439,7 @@ ENDS_NO_RUNNING_JOB = {
     "get_dead_job",
     "grant_queue",
     "kv_delete",
+    "repair_sequences",
     "list_audit",
     "list_dead_jobs",
     "list_paused_keys",

@@ -68,7 +68,7 @@ create table pgbaton.lane (
 );
 comment on table pgbaton.lane is
 'One row per distinct (queue, priority, job_type, tags) ever enqueued. A worker''s filter selects lanes, lanes
-yield jobs. Never deleted while the queue lives, updated once: when it gets its first watermark. Not unique:
+yield jobs. Deleted when no job is left of it, updated once: when it gets its first watermark. Not unique:
 transactions that enqueue the first jobs of the same labels side by side make a lane each, and wait for nobody. Later
 ones use the lowest; claims order by priority and position anyway.';
 comment on column pgbaton.lane.id is 'Number of the lane.';
@@ -100,10 +100,10 @@ create table pgbaton.job (
     constraint job_pkey primary key (id, day)
 ) partition by range (day);
 comment on table pgbaton.job is
-'What was enqueued: written once. Only change_priority updates it, the lane. One partition a day.';
+'What was enqueued: written once. Only change_priority updates it, the lane.';
 comment on column pgbaton.job.id is 'Job id.';
 comment on column pgbaton.job.created_at is 'When it was enqueued.';
-comment on column pgbaton.job.day is 'UTC day of created_at; the partition.';
+comment on column pgbaton.job.day is 'UTC day of created_at, or its _moved_day.';
 comment on column pgbaton.job.lane_id is 'Its lane: queue, priority, job type and tags.';
 comment on column pgbaton.job.singleton_key is 'Key within its queue; null is unordered.';
 comment on column pgbaton.job.options is 'What differs from the queue''s defaults; null if nothing does.';
@@ -157,7 +157,7 @@ comment on column pgbaton.span.started_at is 'First time a worker said that it r
 comment on column pgbaton.span.run_at is 'Not before; null is at once.';
 comment on column pgbaton.span.changed_at is
 'When a failed job failed or an attempt ended; null before that.';
-comment on column pgbaton.span.day is 'Partition of its jobs.';
+comment on column pgbaton.span.day is 'As job.day.';
 comment on column pgbaton.span.queue_id is 'Its queue.';
 comment on column pgbaton.span.lane_id is 'Its lane.';
 comment on column pgbaton.span.state is 'State of its jobs.';
@@ -216,7 +216,7 @@ create table pgbaton.job_history (
     resolution text
 ) partition by range (day);
 comment on table pgbaton.job_history is
-'Final spans: the jobs lo to hi ended together. One partition a day of enqueue.';
+'Final spans: the jobs lo to hi ended together.';
 comment on column pgbaton.job_history.lo is 'First job id.';
 comment on column pgbaton.job_history.hi is 'Last job id.';
 comment on column pgbaton.job_history.claimed_at is 'Last claim.';
@@ -224,7 +224,7 @@ comment on column pgbaton.job_history.started_at is 'First time a worker said th
 comment on column pgbaton.job_history.finished_at is 'When they reached their final state.';
 comment on column pgbaton.job_history.run_at is 'Not before; null was at once.';
 comment on column pgbaton.job_history.lease_token is 'Of unknown_stopped: who may still complete it.';
-comment on column pgbaton.job_history.day is 'UTC day of enqueue; the partition.';
+comment on column pgbaton.job_history.day is 'As job.day.';
 comment on column pgbaton.job_history.queue_id is 'Their queue.';
 comment on column pgbaton.job_history.lane_id is 'Their lane.';
 comment on column pgbaton.job_history.state is 'Final state; failed when an operator resolved a failed job.';
@@ -250,7 +250,7 @@ comment on table pgbaton.job_report is
 'What a job has to say: one row for each job that reported, failed or left a result.';
 comment on column pgbaton.job_report.job_id is 'Job id.';
 comment on column pgbaton.job_report.last_retry_at is 'When it last went to retry.';
-comment on column pgbaton.job_report.day is 'UTC day of enqueue; the partition.';
+comment on column pgbaton.job_report.day is 'As job.day.';
 comment on column pgbaton.job_report.progress is 'Percent done, 0 to 100.';
 comment on column pgbaton.job_report.events_count is 'Events counted by the worker.';
 comment on column pgbaton.job_report.retry_count is 'How often it went to retry.';
@@ -271,22 +271,23 @@ create table pgbaton.job_error (
 comment on table pgbaton.job_error is 'One row for each failed attempt.';
 comment on column pgbaton.job_error.job_id is 'Job id.';
 comment on column pgbaton.job_error.failed_at is 'When the attempt failed.';
-comment on column pgbaton.job_error.day is 'UTC day of enqueue; the partition.';
+comment on column pgbaton.job_error.day is 'As job.day.';
 comment on column pgbaton.job_error.attempt is 'Which attempt.';
 comment on column pgbaton.job_error.worker_id is 'Who made it.';
 comment on column pgbaton.job_error.message is 'Error message.';
 comment on column pgbaton.job_error.claimed_at is 'When the attempt was claimed.';
 comment on column pgbaton.job_error.stack is 'Where it failed, as the worker said; null if it did not.';
 
--- The net: a missing day never makes an enqueue or a completion fail.
+-- The only partitions of a fresh installation. The parents are partitioned so that the daily partitions of earlier
+-- versions stay readable until maintenance has emptied them.
 create table pgbaton.job_default partition of pgbaton.job default;
 create table pgbaton.job_history_default partition of pgbaton.job_history default;
 create table pgbaton.job_report_default partition of pgbaton.job_report default;
 create table pgbaton.job_error_default partition of pgbaton.job_error default;
-comment on table pgbaton.job_default is 'Jobs of days without a partition.';
-comment on table pgbaton.job_history_default is 'History of days without a partition.';
-comment on table pgbaton.job_report_default is 'Reports of days without a partition.';
-comment on table pgbaton.job_error_default is 'Errors of days without a partition.';
+comment on table pgbaton.job_default is 'The rows of job.';
+comment on table pgbaton.job_history_default is 'The rows of job_history.';
+comment on table pgbaton.job_report_default is 'The rows of job_report.';
+comment on table pgbaton.job_error_default is 'The rows of job_error.';
 
 create table pgbaton.dedup (
     queue_id integer not null,

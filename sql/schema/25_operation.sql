@@ -125,8 +125,7 @@ comment on column pgbaton.schedule.declared_at is
 
 create sequence pgbaton.grant_seq as bigint;
 comment on sequence pgbaton.grant_seq is
-'Drawn from with each grant. A sequence, since its value belongs to no transaction: where it never was drawn from nobody
-is narrowed, which each call then knows without a look at a table.';
+'Unused. Calls of earlier versions that run during an upgrade still read it.';
 
 create table pgbaton.queue_grant (
     queue_id integer not null references pgbaton.queue (id),
@@ -220,11 +219,11 @@ itself melt.
 kind lane: no claimable span of the lane stands below value. kind horizon: all positions up to value were
 drawn by transactions older than below_xid. kind due, kind lease: nothing due, no lease ended, before value
 (microseconds).
-kind sweep, kind maintenance: when the thorough upkeep ran, when run_maintenance did. kind partitions, kind
-retention: when partitions, when days that are over were last tried. kind clock: the latest time that a clock showed
-which was set back since, noted when that was noticed.';
+kind sweep, kind maintenance: when the thorough upkeep ran, when run_maintenance did. kind clock: the latest time that a
+clock showed which was set back since, noted when that was noticed. kind empty day: the daily partitions of day lane_id
+since 1970 are empty as of transaction below_xid. Other kinds: see _set_cursor.';
 comment on column pgbaton.watermark.kind is
-'lane, horizon, due, lease, sweep, maintenance, partitions, retention or clock.';
+'lane, horizon, due, lease, sweep, maintenance, clock, empty day, or a step of retention.';
 comment on column pgbaton.watermark.lane_id is 'Lane of kind lane; of kind clock 1 once that was mended; else 0.';
 comment on column pgbaton.watermark.value is 'The bound: a position, or microseconds since 1970.';
 comment on column pgbaton.watermark.below_xid is
@@ -267,7 +266,7 @@ create table pgbaton.upkeep_failure (
 );
 comment on table pgbaton.upkeep_failure is
 'Steps of the upkeep that fail, with what of them where that is known; gone when they were done.';
-comment on column pgbaton.upkeep_failure.name is 'The step, in quotes the row of it: a job, a key, a schedule, a day.';
+comment on column pgbaton.upkeep_failure.name is 'The step, in quotes the row of it: a job, a key, a schedule, a lane.';
 comment on column pgbaton.upkeep_failure.failed_since is 'When it first failed.';
 comment on column pgbaton.upkeep_failure.failed_at is 'When it last failed.';
 comment on column pgbaton.upkeep_failure.code is 'SQLSTATE of the last error.';

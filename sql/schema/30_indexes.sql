@@ -40,6 +40,11 @@ create index job_history_lo_idx on pgbaton.job_history (lo);
 -- _ended_between: what ended since. It costs an insert a microsecond, and reads a megabyte where it knows no better.
 create index job_history_finished_idx on pgbaton.job_history using brin (finished_at)
 with (pages_per_range = 64, autosummarize = on);
+-- On the default partitions only, so that an upgrade builds none for the daily partitions of earlier versions.
+-- _expire_jobs: what is past its retention. _history_ids: the ids of a day. _count_finished: what failed since.
+create index job_history_lane_idx on pgbaton.job_history_default (lane_id, finished_at, lo);
+create unique index job_history_day_idx on pgbaton.job_history_default (day, lo);
+create index job_error_failed_at_idx on pgbaton.job_error_default (failed_at);
 create index job_error_job_id_idx on pgbaton.job_error (job_id);
 create index schedule_queue_id_idx on pgbaton.schedule (queue_id);
 create index queue_grant_role_name_idx on pgbaton.queue_grant (role_name);
@@ -55,7 +60,8 @@ create index lease_loss_queue_id_idx on pgbaton.lease_loss (queue_id);
 -- What has no primary key: a publication for all tables would make its updates and deletes fail. Nothing is logged for
 -- it below wal_level = logical.
 alter table pgbaton.job_history replica identity full;
-alter table pgbaton.job_history_default replica identity full;
+-- With full, a subscriber before PostgreSQL 16 scans the table for each row that retention deletes.
+alter table pgbaton.job_history_default replica identity using index job_history_day_idx;
 alter table pgbaton.job_error replica identity full;
 alter table pgbaton.job_error_default replica identity full;
 alter table pgbaton.watermark replica identity full;

@@ -70,29 +70,32 @@ create table pgbaton.job_count (
     class integer not null,
     jobs bigint not null,
     seconds double precision not null,
+    settled_jobs bigint not null default 0,
+    settled_seconds double precision not null default 0,
     constraint job_count_pkey primary key (queue_id, day, name, class)
 );
 comment on table pgbaton.job_count is
-'What was counted for job_totals: one row for each queue, day of enqueue, kind and class of a histogram. Counts
-only grow.';
+'What was counted for job_totals: one row for each queue, kind and class of a histogram. Counts only grow.';
 comment on column pgbaton.job_count.queue_id is 'The queue.';
-comment on column pgbaton.job_count.day is 'Day of enqueue; -infinity for all days that are gone, and for enqueued.';
+comment on column pgbaton.job_count.day is 'Always -infinity.';
 comment on column pgbaton.job_count.name is 'A final state, failed_attempt, blocked, waited or enqueued.';
 comment on column pgbaton.job_count.class is 'Class of the histogram; -1 for jobs that never ran.';
 comment on column pgbaton.job_count.jobs is 'How many.';
 comment on column pgbaton.job_count.seconds is 'Sum of what the histogram is about.';
+comment on column pgbaton.job_count.settled_jobs is 'The part of jobs from before counted_day.settled_until.';
+comment on column pgbaton.job_count.settled_seconds is 'The same part of seconds.';
 
 create table pgbaton.counted_day (
     day date not null constraint counted_day_pkey primary key,
     changes bigint not null,
     counted_at timestamptz not null,
-    next_at timestamptz not null
+    next_at timestamptz not null,
+    settled_until timestamptz
 );
 comment on table pgbaton.counted_day is
-'Days that were counted for job_totals. The row of day -infinity says when all of them were, and when they are
-next.';
-comment on column pgbaton.counted_day.day is 'Day of enqueue.';
-comment on column pgbaton.counted_day.changes is
-'Rows ever written to its partitions, so that a day to which nothing happened is not counted again.';
+'One row: when jobs were last counted for job_totals, and how far.';
+comment on column pgbaton.counted_day.day is 'Always -infinity.';
+comment on column pgbaton.counted_day.changes is 'Always 0.';
+comment on column pgbaton.counted_day.settled_until is 'What happened before is counted for good, and not read again.';
 comment on column pgbaton.counted_day.counted_at is 'When it was counted.';
 comment on column pgbaton.counted_day.next_at is 'Not counted again before.';

@@ -12,7 +12,7 @@ create table pgbaton.job_edge (
     constraint job_edge_pkey primary key (child_id, ordinal)
 );
 comment on table pgbaton.job_edge is
-'Which job waits for which: written once, gone with the day of the child. What is settled is not noted here: it is told
+'Which job waits for which: written once, deleted with the child. What is settled is not noted here: it is told
 by the state of the parent.';
 comment on column pgbaton.job_edge.child_id is 'The job that waits.';
 comment on column pgbaton.job_edge.parent_id is 'The job that it waits for.';

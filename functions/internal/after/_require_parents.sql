@@ -25,6 +25,7 @@ begin
             where pgbaton._covers(h.lo, h.hi, i.id)
                 and (v_allowed is null or h.queue_id = any (v_allowed))
             offset 0
+            for key share of h  -- retention leaves it until the edge is visible
         )
     end
     limit 1;

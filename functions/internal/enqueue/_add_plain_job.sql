@@ -13,7 +13,7 @@ declare
 begin
     -- The lock as in _enter_queue, here since a statement of its own costs more than all of this.
     if pg_advisory_xact_lock_shared(pgbaton._advisory_class('queue policy'), hashtext(queue) & 255) is null
-        or not pgbaton._is_read_committed() or pgbaton._has_grants()
+        or not pgbaton._is_read_committed() or not pgbaton._require_sequences()
     then
         return null;
     end if;
@@ -22,6 +22,7 @@ begin
     inner join pgbaton.lane as l on l.queue_id = q.id
     where q.name = _add_plain_job.queue and q.policy = 'standard' and l.priority = _add_plain_job.priority
         and l.job_type = _add_plain_job.job_type and l.tags = _add_plain_job.tags
+        and not exists (select from pgbaton.queue_grant)
     limit 1;  -- the first of its labels: they come by lane_labels_idx
     if not found then
         return null;

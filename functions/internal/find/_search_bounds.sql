@@ -4,26 +4,36 @@ language plpgsql stable
 set timezone = 'UTC'
 as $$
 declare
-    v_bounds pgbaton.search_bounds;
-begin
-    v_bounds.first_day := coalesce(pgbaton._day((filter ->> 'created_after')::timestamptz), '-infinity');
-    v_bounds.last_day := least(
+    v_first constant date := coalesce(pgbaton._day((filter ->> 'created_after')::timestamptz), '-infinity');
+    v_last constant date := least(
         pgbaton._day((filter ->> 'created_before')::timestamptz),
         pgbaton._day((filter ->> 'ended_before')::timestamptz), 'infinity'
     );
-    -- From the ends of the indexes of days; of an extension all days share one.
-    if v_bounds.first_day > '-infinity' and not pgbaton._is_extension() then
-        v_bounds.first_id := coalesce(
-            (select min(j.id) from pgbaton.job as j where j.day >= v_bounds.first_day), 9223372036854775807
-        );
+    v_first_moved constant date := pgbaton._moved_day(greatest(v_first, '2000-01-01'));
+    v_last_moved constant date := pgbaton._moved_day(least(greatest(v_last, '1999-01-01'), '2900-01-01'));
+    v_bounds pgbaton.search_bounds;
+    v_stored record;
+    v_moved record;
+begin
+    v_bounds.first_day := v_first;
+    v_bounds.last_day := v_last;
+    if v_first = '-infinity' and v_last = 'infinity' then
+        return v_bounds;
     end if;
-    if v_bounds.last_day < 'infinity' and not pgbaton._is_extension() then
-        v_bounds.last_id := coalesce(
-            (select max(j.id) from pgbaton.job as j where j.day <= v_bounds.last_day), 0
-        );
+    v_stored := pgbaton._history_ids(v_first, v_last);
+    v_moved := pgbaton._history_ids(v_first_moved, v_last_moved);
+    if v_moved.first_id is not null then
+        v_bounds.first_day := least(v_first, v_first_moved);
     end if;
+    select
+        least(min(s.lo), v_stored.first_id, v_moved.first_id, 9223372036854775807),
+        greatest(max(s.hi), v_stored.last_id, v_moved.last_id, 0)
+    into v_bounds.first_id, v_bounds.last_id
+    from pgbaton.span as s
+    where s.day between v_first and v_last or s.day between v_first_moved and v_last_moved;
     return v_bounds;
 end;
 $$;
 comment on function pgbaton._search_bounds(jsonb) is
-'The days on which what a filter asks for can have been enqueued, and the least and greatest id of these days.';
+'The days under which what a filter asks for can be stored, and the least and greatest id of these days. With a time in
+the filter it reads the live spans.';

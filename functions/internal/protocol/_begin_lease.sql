@@ -3,7 +3,7 @@ returns bigint
 language plpgsql volatile
 as $$
 begin
-    if pg_sequence_last_value('pgbaton.sleeper_id_seq') is not null then
+    if pgbaton._require_sequences() and pg_sequence_last_value('pgbaton.sleeper_id_seq') is not null then
         perform pgbaton._wake_up(worker_id);
     end if;
     if lease is not null then

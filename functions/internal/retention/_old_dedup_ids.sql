@@ -3,6 +3,7 @@ returns text[]
 language plpgsql volatile
 as $$
 declare
+    v_cursor constant pgbaton.watermark := pgbaton._cursor('dedup ids');
     v_queue record;
     v_after bigint;
     v_page record;
@@ -10,10 +11,12 @@ declare
     v_names text[] := '{}';
 begin
     for v_queue in
-        select q.id, q.name, pgbaton._after(at, -q.retention) as since from pgbaton.queue as q order by q.id
+        select q.id, q.name, pgbaton._after(at, -q.retention) as since from pgbaton.queue as q
+        where q.id >= coalesce(v_cursor.lane_id, 0)
+        order by q.id
     loop
-        -- The lowest job ids are about the oldest: on as long as half of a page may go.
-        v_after := -1;
+        -- The lowest job ids are about the oldest: on as long as half of a page is old.
+        v_after := case when v_queue.id = v_cursor.lane_id then v_cursor.value else -1 end;
         loop
             select max(d.job_id) as last, count(*) filter (where d.created_at < v_queue.since) as old into v_page
             from (
@@ -27,18 +30,26 @@ begin
                     select format('%s %s', o.job_id, v_queue.name) from pgbaton.dedup as o
                     where o.queue_id = v_queue.id and o.job_id > v_after and o.job_id <= v_page.last
                         and o.created_at < v_queue.since
-                    for update skip locked
+                        and not exists (
+                            select from pgbaton.span as s where pgbaton._covers(s.lo, s.hi, o.job_id) offset 0
+                        )
+                    for update of o skip locked
                 );
             end if;
             v_missing := v_missing - v_page.old;
             exit when v_page.old < 100 or v_missing <= 0;
             v_after := v_page.last;
         end loop;
-        exit when v_missing <= 0;
+        -- The next call goes on behind the ids of live jobs.
+        if v_missing <= 0 then
+            perform pgbaton._set_cursor('dedup ids', v_queue.id, v_page.last, at);
+            return v_names;
+        end if;
     end loop;
+    delete from pgbaton.watermark as w where w.kind = 'dedup ids';
     return v_names;
 end;
 $$;
 comment on function pgbaton._old_dedup_ids(timestamptz) is
-'Jobs whose producer''s id may be forgotten after the retention of their queue, each with its queue, about 10000. Of a
-queue with nothing to forget it reads the 200 with the lowest job ids.';
+'Jobs that are not live and whose producer''s id is older than the retention of their queue, each with its queue, among
+about 10000 old ids. Of a queue with nothing to forget it reads the 200 with the lowest job ids.';

@@ -19,7 +19,8 @@ as $$
         union all
         select n.lo, n.hi, n.day, n.state, n.resolution, n.attempt, n.claimed_at, n.finished_at
         from pgbaton.job_history as n
-        where n.day >= g.day and n.day <= g.day + 1 and pgbaton._overlaps(n.lo, n.hi, r.lo, r.hi)
+        where n.day in (g.day, g.day + 1, pgbaton._moved_day(g.day), pgbaton._moved_day(g.day + 1))
+            and pgbaton._overlaps(n.lo, n.hi, r.lo, r.hi)
         offset 0
     ) as s
     where g.run_id = _run_spans.run_id and g.lo between first_id and last_id

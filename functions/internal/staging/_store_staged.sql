@@ -13,7 +13,12 @@ begin
     if not pgbaton._takes_stored(queue, singleton_keys, run_ats) then
         return null;
     end if;
+    -- Without the queue's policy lock, something else has to keep _delete_idle_lanes from the lane.
+    perform pg_advisory_xact_lock_shared(pgbaton._advisory_class('maintenance'), 3), pgbaton._require_sequences();
     v_lane_id := pgbaton._lane_id(queue, priority, job_type, tags::text[]);
+    if not pgbaton._is_read_committed() then
+        perform from pgbaton.lane as l where l.id = v_lane_id for key share;
+    end if;
     v_ids := array(select nextval('pgbaton.job_id_seq') from (select generate_series(1, cardinality(payloads))) as n);
     insert into pgbaton.job (id, created_at, day, lane_id, singleton_key, payload)
     select unnest(v_ids), at, v_day, v_lane_id, unnest(singleton_keys), unnest(payloads);

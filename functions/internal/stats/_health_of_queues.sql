@@ -8,8 +8,6 @@ declare
     v_failing record;
     v_clock record;
     v_failed record;
-    v_strays boolean;
-    v_has_tomorrow boolean;
     v_overdue bigint;
     v_broken record;
     -- Asked of each index: dead letters may be all there is in the table, and many.
@@ -99,21 +97,7 @@ begin
     end;
     return next;
 
-    v_strays := exists (select from pgbaton.job_default) or exists (select from pgbaton.job_history_default);
-    check_name := 'partitions';
-    v_has_tomorrow := to_regclass('pgbaton.job_' || to_char(pgbaton._day(at + interval '1 day'), 'YYYYMMDD'))
-        is not null;
-    is_warn := (v_strays or not v_has_tomorrow and v_swept is not null) and not pgbaton._is_extension();
-    is_bad := false;
-    detail := case
-        when pgbaton._is_extension() then 'All days share one partition, since pgbaton is an extension here.'
-        when v_strays then 'Some days have no partition: nothing is lost, but they are not dropped as a whole. '
-            'Call run_maintenance() daily.'
-        when is_warn then 'Tomorrow has no partition yet. Call run_maintenance() daily; whatever keeps it from making '
-            'one stands under maintenance.'
-        else 'Every day has its partition.'
-    end;
-    return next;
+    return query select * from pgbaton._health_of_storage(at);
 
     select count(*) as jobs, count(*) filter (where s.held_key is not null) as keys into v_failed
     from pgbaton.queue as q

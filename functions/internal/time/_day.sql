@@ -3,4 +3,4 @@ returns date
 language sql immutable parallel safe
 as $$ select (at at time zone 'UTC')::date $$;
 comment on function pgbaton._day(timestamptz) is
-'UTC day of an instant: the partition of a job enqueued then. No search_path, so that it inlines.';
+'UTC day of an instant: the day of a job enqueued then. No search_path, so that it inlines.';

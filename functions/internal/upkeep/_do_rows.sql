@@ -24,8 +24,12 @@ begin
         when 'starts of keys' then perform pgbaton._forget_key_starts(at, names);
         when 'dead letters' then
             return jsonb_build_object('dead_letters_expired', pgbaton._expire_dead_letters(names::bigint[]));
-        when 'partitions' then return jsonb_build_object('partitions_added', pgbaton._keep_partitions(names));
-        when 'days' then return jsonb_build_object('days_dropped', pgbaton._keep_days(at, names::date[]));
+        when 'finished jobs' then
+            return jsonb_build_object('jobs_expired', pgbaton._expire_spans(at, names::bigint[]));
+        when 'orphan jobs' then perform pgbaton._delete_job_rows(names::bigint[], '-infinity', 'infinity');
+        when 'idle lanes' then perform pgbaton._delete_idle_lanes(names::integer[]);
+        when 'jobs of old days' then perform pgbaton._empty_days(at, names::date[]);
+        when 'days' then return jsonb_build_object('days_dropped', pgbaton._drop_empty_days(at, names::date[]));
     end case;
     return jsonb '{}';
 end;

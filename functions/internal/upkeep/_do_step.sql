@@ -6,6 +6,8 @@ language plpgsql volatile
 as $$
 begin
     case step
+        when 'sequences' then
+            return jsonb_build_object('behind', exists (select from pgbaton._sequences_behind()));
         when 'sleepers' then perform pgbaton._tidy_sleepers();
         when 'sweep' then
             return pgbaton._sweep(not pgbaton._was_maintained(date_bin('10 minutes', at, 'epoch'), at));
@@ -38,6 +40,8 @@ begin
         when 'note of the time' then
             insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
             values ('maintenance', 0, pgbaton._micros(at), pg_current_xact_id(), at);
+        when 'retention' then return pgbaton._expire_jobs(at);
+        when 'orphans' then return pgbaton._delete_orphans(at);
         when 'inbox' then perform pgbaton._empty_inbox();
         when 'note of failures' then perform pgbaton._note_failures(at, subject::jsonb);
         when 'failures that are over' then perform pgbaton._forget_failures(at, subject::jsonb);

@@ -9,20 +9,23 @@ begin
         where o.recorded_at < at - interval '1 minute'
             and exists (
                 select from pgbaton.watermark as n
-                where n.kind = o.kind and n.lane_id = o.lane_id and n.value > o.value
+                where n.kind = o.kind and n.lane_id = o.lane_id and n.value >= o.value
+                    and (n.value > o.value or n.below_xid < o.below_xid)
                     and n.recorded_at < at - interval '1 minute'
                 offset 0
             )
             and (o.below_xid > oldest_xid or exists (
                 select from pgbaton.watermark as n
-                where n.kind = o.kind and n.lane_id = o.lane_id and n.value > o.value
+                where n.kind = o.kind and n.lane_id = o.lane_id and n.value >= o.value
+                    and (n.value > o.value or n.below_xid < o.below_xid)
                     and n.below_xid <= oldest_xid
                 offset 0
             ))
+        limit 200000
         for update skip locked
     ));
 end;
 $$;
 comment on function pgbaton._drop_watermarks(timestamptz, xid8) is
-'Drops watermarks of which a higher one will do. Of each kind and lane the highest and the highest proven one
-stay.';
+'Drops watermarks of which a higher one will do, or an equal one that is proven sooner. Of each kind and lane the
+highest and the highest proven one stay.';

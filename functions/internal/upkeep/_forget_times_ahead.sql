@@ -11,7 +11,7 @@ begin
         where w.ctid = any (array(
             select f.ctid from pgbaton.watermark as f
             -- By their value: of those that were dropped no dead rows are read.
-            where f.kind = any (array['due', 'lease', 'sweep', 'maintenance', 'partitions', 'retention', 'clock'])
+            where f.kind = any (array['due', 'lease', 'sweep', 'maintenance', 'clock'])
                 and f.lane_id = any (array[0, 1]) and f.value > pgbaton._micros(at)
                 and f.recorded_at > at + interval '10 seconds'
             for update skip locked

@@ -31,8 +31,10 @@ begin
         );
         when 'starts of keys' then return pgbaton._old_key_starts(at);
         when 'dead letters' then return pgbaton._old_dead_letters(at);
-        when 'partitions' then return pgbaton._partitions_to_add();
-        when 'days' then return pgbaton._days_to_drop(at);
+        when 'idle lanes' then return pgbaton._queues_with_idle_lanes(at);
+        when 'jobs of old days' then return pgbaton._days_to_empty(at);
+        when 'partitions' then return '{}';  -- asked by a call of an earlier version that runs during the upgrade
+        when 'days' then return pgbaton._droppable_days(at);
         else raise exception using
             errcode = 'case_not_found',
             message = format('the upkeep has no step "%s"', step),

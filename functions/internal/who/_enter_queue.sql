@@ -7,7 +7,8 @@ declare
 begin
     -- Shared by producers, exclusive for drop_queue and set_fifo_mode. 256 of them, so that publishing to
     -- thousands of queues fits in the lock table.
-    perform pg_advisory_xact_lock_shared(pgbaton._advisory_class('queue policy'), hashtext(queue) & 255);
+    perform pg_advisory_xact_lock_shared(pgbaton._advisory_class('queue policy'), hashtext(queue) & 255),
+        pgbaton._require_sequences();
     if pgbaton._is_read_committed() then
         v_queue := pgbaton._require_queue(queue);
     else
@@ -24,5 +25,5 @@ begin
 end;
 $$;
 comment on function pgbaton._enter_queue(text, text) is
-'The queue, which keeps its policy until the transaction ends. Raises PB001, PB009, 22004, or 40001 when the queue was
-changed since an older snapshot.';
+'The queue, which keeps its policy until the transaction ends. Raises PB001, PB009, 22004, 55000 (sequences
+are behind), or 40001 when the queue was changed since an older snapshot.';

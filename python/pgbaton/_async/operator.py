@@ -494,6 +494,14 @@ class OperatorCalls(Caller):
         """
         return await self._value(int, "cleanup_expired_jobs", {"ttl": interval(ttl)})
 
+    async def repair_sequences(self) -> int:
+        """Advances the sequences past what is stored, after a switch-over to a logical subscriber.
+
+        Returns:
+            int: how many were changed; 0 if none was behind.
+        """
+        return await self._value(int, "repair_sequences", {})
+
     async def list_dead_jobs(
         self, queue: str | None = None, max_rows: int | None = None, row_offset: int | None = None
     ) -> list[DeadJob]:

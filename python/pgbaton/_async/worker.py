@@ -726,11 +726,11 @@ class WorkerCalls(Caller):
         )
 
     async def run_maintenance(self, once_a_minute: bool | None = None) -> dict[str, Any]:
-        """Upkeep for once a minute; cheap when there is nothing to do.
+        """Maintenance, to run once a minute; cheap when there is nothing to do.
 
-        It runs schedules, recovers ended leases, makes due jobs claimable, expires dead letters,
-        makes partitions ahead and drops days that are over. Call it in a transaction of its own,
-        under READ COMMITTED, as a client with a DSN does: under another level no day is dropped.
+        It runs schedules, recovers expired leases, makes due jobs claimable, expires dead letters
+        and deletes jobs that are past their retention. Call it in a transaction of its own,
+        under READ COMMITTED, as a client with a DSN does: another level leaves unused lanes.
 
         Args:
             once_a_minute (bool): skip when anybody did it since the full minute, as each Worker

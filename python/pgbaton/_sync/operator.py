@@ -489,6 +489,14 @@ class OperatorCalls(Caller):
         """
         return self._value(int, "cleanup_expired_jobs", {"ttl": interval(ttl)})
 
+    def repair_sequences(self) -> int:
+        """Advances the sequences past what is stored, after a switch-over to a logical subscriber.
+
+        Returns:
+            int: how many were changed; 0 if none was behind.
+        """
+        return self._value(int, "repair_sequences", {})
+
     def list_dead_jobs(
         self, queue: str | None = None, max_rows: int | None = None, row_offset: int | None = None
     ) -> list[DeadJob]:

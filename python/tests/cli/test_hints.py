@@ -21,6 +21,7 @@ ONLY_SQL = {
     "mark_worker_unresponsive",
     "pg_drop_replication_slot",
     "pg_terminate_backend",
+    "repair_sequences",
     "revoke_queue",
 }
 HINT = re.compile(r"hint = (.*?);\n", re.DOTALL)

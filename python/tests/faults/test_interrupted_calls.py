@@ -23,6 +23,7 @@ LOOK_TWICE = {
     "get_job",
     "job_attempts",
     "job_totals",
+    "repair_sequences",
     "wait_for_outcomes",
     "why_not_running",
 }

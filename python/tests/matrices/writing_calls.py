@@ -262,6 +262,7 @@ RECIPES: dict[str, dict[str, str]] = {
         "later": "select pgbaton.delete_job(%(queue)s, %(later)s)",
     },
     "delete_jobs": {"": "select pgbaton.delete_jobs(job_ids => array[%(dead)s])"},
+    "repair_sequences": {"": "select pgbaton.repair_sequences()"},
     "kv_delete": {"": "select pgbaton.kv_delete('{a}')"},
     "purge_dead_jobs": {"": "select pgbaton.purge_dead_jobs(%(queue)s, true)"},
     "requeue_dead_job": {"": "select pgbaton.requeue_dead_job(%(dead)s)"},

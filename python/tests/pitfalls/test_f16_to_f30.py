@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import LiteralString
 
 import pytest
 from calls import fail, run_all, state
 from cost import Cost, measure
-from load import wait_until
 from sessions import Clock, Session
 
 Open = Callable[[], Session]
@@ -245,11 +243,8 @@ def test_f26_key_lost_on_copy(fifo: Session, clock: Clock, sound: Sound) -> None
     dead = "select singleton_key from pgbaton.list_dead_jobs('q') where id = %s"
     assert fifo.one(dead, first) == "k"
 
-    day = fifo.one("select distinct day from pgbaton.job")
     clock.advance("3 days")
-    # An autovacuum may use the day.
-    drop: LiteralString = "select pgbaton._drop_day(%s, pgbaton._now())"
-    wait_until(lambda: fifo.one(drop, day), "the day goes")
+    fifo.rows("select pgbaton.run_maintenance()")
     assert fifo.rows("select count(*) from pgbaton.job") == [(2,)]
     assert (key(first), key(second), place()) == ("k", "k", was)
     anew = fifo.one("select pgbaton.requeue_dead_job(%s)", first)

@@ -109,6 +109,7 @@ FUNCTIONS = {
     "drop_schedule": Call("select * from pgbaton.drop_schedule('nightly')"),
     "get_blocked_keys": Call("select * from pgbaton.get_blocked_keys('f')", DEAD_OF.format("f")),
     "get_dead_job": Call("select * from pgbaton.get_dead_job(<dead>)"),
+    "repair_sequences": Call("select * from pgbaton.repair_sequences()"),
     "kv_delete": Call("select * from pgbaton.kv_delete('{kv,1}')"),
     "list_dead_jobs": Call("select * from pgbaton.list_dead_jobs('s', 50)", 50),
     "list_schedules": Call("select * from pgbaton.list_schedules()"),

@@ -25,7 +25,7 @@ class Sizes:
 
 
 def start(conn: psycopg.Connection[Any]) -> None:
-    """Nobody but the test gathers statistics, the clock stands, and each day has its partition."""
+    """Nobody but the test gathers statistics, and the clock stands."""
     conn.execute("create table public.clock (instant timestamptz not null)")
     conn.execute("insert into public.clock values (%s)", [DAYS[0]])
     conn.execute(

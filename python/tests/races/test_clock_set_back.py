@@ -27,6 +27,7 @@ MENDED = {
     ("watermark", "recorded_at"),
     ("counted_day", "counted_at"),
     ("counted_day", "next_at"),
+    ("counted_day", "settled_until"),
     ("key_block", "noted_at"),
     ("key_start", "put_off_until"),
 }

@@ -329,17 +329,21 @@ def test_schedules_wait_for_no_producer_while_tables_are_locked(
 ) -> None:
     for name, key in zip("12", (keys.mid, keys.high), strict=True):
         schedule(db, name, key)
-    last = db.one("select to_char(pgbaton._day(pgbaton._now()) + 3, 'YYYYMMDD')")
-    for table in ("job", "job_history", "job_report", "job_error"):
-        db.rows(f"drop table pgbaton.{table}_{last}")
-    db.rows("delete from pgbaton.watermark where kind = 'partitions'")
+    # An empty partition of an earlier version, which this maintenance is to drop.
+    db.rows(
+        "create table pgbaton.job_20000101 partition of pgbaton.job"
+        " for values from ('2000-01-01') to ('2000-01-02');"
+        " insert into pgbaton.watermark values ('empty day', 10957, 0, '3', pgbaton._now())"
+    )
     gate.begin()
     lock_key(gate, keys.mid)
     maintaining = first.start("select pgbaton.run_maintenance()").until_blocked(gate)
     enqueuing = second.start(BATCH, [keys.high]).until_settled()
     gate.rollback()
     assert (maintaining.refusal(), enqueuing.refusal()) == (None, None)
-    assert db.one("select to_regclass(%s) is not null", f"pgbaton.job_error_{last}")
+    tried = "select count(*) from pgbaton.watermark where kind = 'days in use'"
+    assert maintaining.one()["days_dropped"] == 1 or db.one(tried) == 1
+    db.rows("drop table if exists pgbaton.job_20000101")
     sound()
 
 

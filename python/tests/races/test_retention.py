@@ -2,59 +2,49 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import LiteralString
+from collections.abc import Callable, Iterator
 
+import daily_partitions
 import pytest
 from load import wait_until
-from sessions import Clock, Session, Waiting
+from sessions import Clock, Session
 
 Open = Callable[[], Session]
 Sound = Callable[[], None]
 
 
 @pytest.fixture
-def day(db: Session, clock: Clock) -> None:
-    """A day of its own for each test, so that none sees the partitions of another."""
+def day(db: Session, clock: Clock) -> Iterator[str]:
+    """Noon of a day that has the partitions of an earlier version, as yyyymmdd."""
     db.rows(
-        "update public.clock set instant = date_trunc('day', greatest(instant, ("
-        "  select max(to_date(substring(c.relname from '[0-9]{8}$'), 'YYYYMMDD'))"
-        "  from pg_class as c where c.relname ~ '^job_[0-9]{8}$'"
-        ")), 'UTC') + interval '40 days 12 hours'"
+        "update public.clock set instant = date_trunc('day', instant, 'UTC')"
+        " + interval '1 day 12 hours'"
     )
-    db.rows("select pgbaton.run_maintenance()")
-    db.stop_autovacuum()  # a day whose partition somebody uses is left for the next time
-
-
-def partition(db: Session) -> str:
-    return db.one("select to_char(pgbaton._day(pgbaton._now()), 'YYYYMMDD')")
+    yield daily_partitions.add_today(db.conn)
+    daily_partitions.drop_all(db.conn)
 
 
 def maintain(session: Session) -> dict[str, int]:
     return session.one("select pgbaton.run_maintenance()")
 
 
-DROP: LiteralString = "select pgbaton._drop_day(pgbaton._day(pgbaton._now()) - %s, pgbaton._now())"
+def run_all(worker: Session) -> list[int]:
+    ran: list[int] = []
+    while claimed := worker.claim("q", 1):
+        assert worker.complete(claimed) == ["ok"]
+        ran += claimed
+    return ran
 
 
-def drop(session: Session, days: int) -> Waiting:
-    """As _drop_days, but it waits for its locks as long as it takes."""
-    return session.start(DROP, days)
-
-
-def until_dropped(db: Session, going: Waiting, days: int) -> None:
-    """By that call, or by one of the next.
-
-    Whoever waits for the table may have it before the commit has given up the day, and an
-    autovacuum may use the day.
-    """
+def until_dropped(db: Session, clock: Clock) -> None:
+    """An autovacuum, or a transaction of another database, may put it off."""
 
     def again() -> bool:
-        db.stop_autovacuum()
-        return db.one(DROP, days)
+        clock.advance("11 minutes")
+        assert "failed" not in maintain(db)
+        return db.one(daily_partitions.COUNT) == 0
 
-    if not going.one():
-        wait_until(again, "the day goes")
+    wait_until(again, "the day goes")
 
 
 def exists(db: Session, table: str) -> bool:
@@ -71,83 +61,78 @@ LONG_TRANSACTIONS = {
 
 
 @pytest.mark.parametrize("what", LONG_TRANSACTIONS)
-def test_a_long_transaction_puts_it_off(
-    open_session: Open, db: Session, clock: Clock, day: None, sound: Sound, what: str
-) -> None:
+def test_a_long_transaction_puts_off_the_drop_and_not_retention(
+    open_session, db, clock, day, sound, what
+):
     db.rows("select pgbaton.create_queue('q', retention => '3 days')")
     jobs = db.enqueue_batch("q", 20)
     db.complete(db.claim("q", 19))
-    name = partition(db)
     clock.advance("4 days")
     reader = open_session()
     reader.begin()
     query = LONG_TRANSACTIONS[what]
     reader.rows(query, *([jobs[19]] * query.count("%s")))
-    done = maintain(open_session())
-    assert done["days_dropped"] == 0
-    assert exists(db, f"job_{name}")
-    sound()
-    assert db.one("select count(*) from pgbaton.job") == 20
-    reader.commit()
-    # Not in each call: every try may hold up others for 50 ms.
-    assert maintain(db)["days_dropped"] == 0
-    # At the first try, unless an autovacuum is at work on the day: then at one of the next.
-    for _ in range(20):
-        clock.advance("11 minutes")
-        if maintain(db)["days_dropped"] > 0:
-            break
-    else:
-        pytest.fail("the day stays though nobody reads it")
+    for _ in range(2):
+        done = maintain(db)
+        assert (done["days_dropped"], done.get("failed")) == (0, None)
+    assert exists(db, f"job_{day}")
     assert db.rows("select id from pgbaton.job") == [(jobs[19],)]
+    reader.commit()
+    until_dropped(db, clock)
     sound()
     assert list(db.claim("q")) == [jobs[19]]
 
 
+def test_a_drop_that_found_the_tables_in_use_rests(open_session, db, clock, day):
+    """Every try holds up others for 50 ms."""
+    clock.advance("16 days")
+    reader = open_session()
+    reader.begin()
+    reader.rows("lock table only pgbaton.job in access share mode")
+    tried = "select count(*) from pgbaton.watermark where kind = 'days in use'"
+    wait_until(lambda: maintain(db) and db.one(tried), "a try")
+    reader.commit()
+    assert maintain(db)["days_dropped"] == 0
+    until_dropped(db, clock)
+
+
+@pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
+def test_an_older_snapshot_sees_every_job_while_its_day_is_removed(
+    open_session, db, clock, day, isolation
+):
+    db.rows("select pgbaton.create_queue('q', retention => '1 day')")
+    jobs = db.enqueue_batch("q", 20)
+    db.complete(db.claim("q", 19))
+    clock.advance("3 days")
+    reader = open_session()
+    reader.begin_with_snapshot(isolation)  # and no lock on a table of jobs
+    for _ in range(3):
+        clock.advance("11 minutes")
+        assert maintain(db)["days_dropped"] == 0
+    assert db.rows("select id from pgbaton.jobs") == [(jobs[19],)]
+    assert reader.rows("select id from pgbaton.jobs order by id") == [(job,) for job in jobs]
+    reader.commit()
+    until_dropped(db, clock)
+
+
 def test_a_job_that_is_committed_while_its_day_goes_is_not_lost(
-    open_session: Open, db: Session, clock: Clock, day: None, sound: Sound
-) -> None:
-    """A short retention, at midnight: the day may go as soon as it is over."""
+    open_session, db, clock, day, sound
+):
     db.rows("select pgbaton.create_queue('q', retention => '0')")
-    # A second try sees the live job, and keeps a day of which it is more than a tenth.
-    db.enqueue_batch("q", 20)
-    db.complete(db.claim("q", 20))
-    clock.advance("11 hours 59 minutes")
     producer = open_session()
     producer.begin()
     job = producer.enqueue("q")
-    clock.advance("2 minutes")
-    going = drop(open_session(), 1).until_blocked(producer)
+    clock.advance("1 day")
+    maintain(db)
+    assert db.one("select count(*) from pgbaton.watermark where kind = 'empty day'") == 1
     producer.commit()
-    until_dropped(db, going, 1)
+    until_dropped(db, clock)
     sound()
     assert list(db.claim("q")) == [job]
 
 
-def test_whoever_has_the_table_and_not_yet_the_day_is_not_waited_for_in_vain(
-    open_session: Open, db: Session, clock: Clock, day: None, sound: Sound
-) -> None:
-    """Every statement locks the table before its days: so must the one that drops a day."""
-    db.rows("select pgbaton.create_queue('q', retention => '1 day')")
-    db.complete(db.claim("q"))
-    name = partition(db)
-    clock.advance("3 days")
-    reader = open_session()
-    reader.begin()
-    reader.rows("lock table only pgbaton.job in access share mode")
-    going = drop(open_session(), 3).until_blocked(reader)
-    reader.never_waits()
-    reader.rows("select count(*) from pgbaton.job")
-    reader.commit()
-    until_dropped(db, going, 3)
-    assert not exists(db, f"job_{name}")
-    sound()
-
-
-def test_jobs_that_end_while_their_day_goes_keep_their_history(
-    open_session: Open, db: Session, clock: Clock, day: None, sound: Sound
-) -> None:
+def test_jobs_that_end_while_their_day_goes_keep_their_history(open_session, db, clock, day, sound):
     db.rows("select pgbaton.create_queue('q', retention => '1 day', lease => '30 days')")
-    db.complete(db.claim("q"))
     jobs = db.enqueue_batch("q", 100)
     db.complete(db.claim("q", 95))
     late = db.claim("q", 5)
@@ -155,17 +140,147 @@ def test_jobs_that_end_while_their_day_goes_keep_their_history(
     worker = open_session()
     worker.begin()
     assert worker.complete(late) == ["ok"] * 5
-    going = drop(open_session(), 3).until_blocked(worker)
+    maintain(db)
     worker.commit()
-    until_dropped(db, going, 3)
+    until_dropped(db, clock)
     sound()
     assert db.rows("select id, state::text from pgbaton.finished_jobs order by id") == [
         (job, "completed") for job in jobs[95:]
     ]
 
 
+def test_a_claim_skips_jobs_that_are_being_moved_and_gets_them_afterwards(
+    open_session, db, clock, day, sound
+):
+    db.rows("select pgbaton.create_fifo_queue('q')")
+    jobs = [db.enqueue("q", "k") for _ in range(2)]
+    clock.advance("16 days")
+    keeper = open_session()
+    keeper.begin()
+    maintain(keeper)
+    db.never_waits()
+    assert db.claim("q") == {}
+    keeper.commit()
+    assert run_all(db) == jobs
+    sound()
+
+
+def test_retention_keeps_no_producer_or_worker_out(open_session, db, clock, sound):
+    db.rows("select pgbaton.create_fifo_queue('q', retention => '1 day')")
+    db.enqueue("q", "k")
+    run_all(db)
+    clock.advance("2 days")
+    keeper = open_session()
+    keeper.begin()
+    assert keeper.one("select pgbaton._expire_jobs(pgbaton._now())")["jobs_expired"] == 1
+    db.never_waits()
+    job = db.enqueue("q", "k")
+    assert run_all(db) == [job]
+    keeper.commit()
+    sound()
+
+
+def test_a_parent_stays_for_a_child_that_is_not_committed_yet(open_session, db, clock, sound):
+    db.rows("select pgbaton.create_queue('q', retention => '1 day')")
+    parent = db.enqueue("q")
+    run_all(db)
+    clock.advance("2 days")
+    producer = open_session()
+    producer.begin()
+    child = producer.one("select pgbaton.enqueue_job('q', after => array[%s::bigint])", parent)
+    assert maintain(db)["jobs_expired"] == 0
+    producer.commit()
+    assert maintain(db)["jobs_expired"] == 0
+    assert run_all(db) == [child]
+    assert maintain(db)["jobs_expired"] == 1
+    sound()
+
+
+USES_A_LANE = {
+    "producer": "select pgbaton.enqueue_job('q', job_type => 'rare')",
+    "Spark task": "select pgbaton.spark_stage('run', gen_random_uuid(), 0, 0, 'q', '{1}',"
+    " job_types => '{rare}')",
+}
+
+
+@pytest.fixture
+def idle_lane(db, clock):
+    db.rows("select pgbaton.create_queue('q', retention => '1 day')")
+    db.rows("select pgbaton.enqueue_job('q'), pgbaton.enqueue_job('q', job_type => 'rare')")
+    run_all(db)
+    clock.advance("2 days")
+
+
+@pytest.mark.parametrize("who", USES_A_LANE)
+def test_a_lane_stays_for_a_job_that_is_not_committed_yet(open_session, db, clock, idle_lane, who):
+    other = open_session()
+    other.begin()
+    other.rows(USES_A_LANE[who])
+    assert maintain(db)["jobs_expired"] == 2
+    other.commit()
+    clock.advance("2 hours")
+    maintain(db)
+    assert db.rows(
+        "select l.job_type from pgbaton.job as j inner join pgbaton.lane as l on l.id = j.lane_id"
+    ) == [("rare",)]
+
+
+@pytest.mark.parametrize("who", USES_A_LANE)
+def test_an_older_snapshot_does_not_use_a_deleted_lane(open_session, db, idle_lane, who):
+    other = open_session()
+    other.begin_with_snapshot("repeatable read")
+    maintain(db)
+    assert db.one("select count(*) from pgbaton.lane") == 1
+    assert other.refusal(USES_A_LANE[who]) == "40001"
+    other.rollback()
+
+
+def test_a_step_that_reaches_the_timeout_stops_no_schedule(db, clock):
+    db.rows("select pgbaton.create_queue('q', retention => '1 day')")
+    db.enqueue("q")
+    run_all(db)
+    db.rows("select pgbaton.create_schedule('s', 'q', '* * * * *')")
+    clock.advance("2 days")
+    db.begin()
+    # What a timeout raises and shows, without a race against a real one.
+    db.rows("""
+        create or replace function pgbaton._has_timed_out() returns boolean language sql
+        as 'select true';
+        create function public.slow() returns trigger language plpgsql
+        as 'begin raise query_canceled; end';
+        create trigger slow before delete on pgbaton.job for each row execute function public.slow()
+    """)
+    done = maintain(db)
+    db.rollback()
+    assert (done["scheduled"], list(done["failed"])) == (1, ["retention"])
+
+
+def test_retention_stops_at_its_deadline_and_goes_on_in_the_next_call(db, clock):
+    db.rows("select pgbaton.create_queue('q', retention => '1 day')")
+    db.enqueue_batch("q", 2000)
+    db.complete(db.claim("q", 2000))
+    clock.advance("2 days")
+    db.begin()
+    db.rows(
+        "create or replace function pgbaton._is_past(deadline timestamptz) returns boolean"
+        " language sql as 'select true'"
+    )
+    expired = [maintain(db)["jobs_expired"] for _ in range(4)]
+    db.rollback()
+    assert 0 < expired[0] <= 16 * 64
+    assert sum(expired) == 2000
+
+
+def test_budgets_end_well_before_the_statement_timeout(db):
+    db.rows("set statement_timeout = '30s'")
+    assert db.rows(
+        "select pgbaton._deadline('1 hour') - statement_timestamp() = '10 seconds',"
+        " pgbaton._has_timed_out()"
+    ) == [(True, False)]
+
+
 def test_an_older_snapshot_drops_no_day(
-    open_session: Open, db: Session, clock: Clock, day: None, sound: Sound
+    open_session: Open, db: Session, clock: Clock, day: str, sound: Sound
 ) -> None:
     db.rows("select pgbaton.create_queue('q', retention => '1 day', lease => '30 days')")
     jobs = db.enqueue_batch("q", 20)
@@ -182,7 +297,7 @@ def test_an_older_snapshot_drops_no_day(
 
 
 def test_two_sessions_run_a_schedule_once(
-    open_session: Open, db: Session, clock: Clock, day: None
+    open_session: Open, db: Session, clock: Clock, day: str
 ) -> None:
     db.rows("select pgbaton.create_queue('q')")
     db.rows("select pgbaton.create_schedule('s', 'q', '* * * * *')")
@@ -233,17 +348,3 @@ def test_the_inbox_is_left_alone_while_somebody_writes(
     assert db.one("select pgbaton._empty_inbox()") is True
     assert len(db.claim("q")) == 1
     sound()
-
-
-def test_partitions_wait_for_no_long_transaction(
-    open_session: Open, db: Session, clock: Clock, day: None
-) -> None:
-    clock.advance("10 days")
-    reader = open_session()
-    reader.begin()
-    reader.rows("select count(*) from pgbaton.job")
-    assert maintain(db)["partitions_added"] == 0
-    reader.commit()
-    assert maintain(db)["partitions_added"] == 0, "tried once a minute"
-    clock.advance("61 seconds")
-    assert maintain(db)["partitions_added"] > 0

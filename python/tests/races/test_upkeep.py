@@ -346,8 +346,14 @@ def aged(db: Session, clock: Clock) -> Session:
     done = db.enqueue_batch("mail", 100)
     for token in {*db.claim("mail", 100).values()}:
         db.rows("select pgbaton.complete_jobs(%s, %s)", done, token)
+    db.rows("""select pgbaton.enqueue_job('mail', '"bad"')""")
+    db.complete(db.claim("mail"))
     for name in ("good", "bad", "better"):
-        db.enqueue("mail", dedup_id=name)
+        # Of a job that is gone: the id of a live one is kept, that of a finished one goes with it.
+        gone = [db.enqueue("mail", dedup_id=name)]
+        db.rows("select pgbaton.cancel_jobs(job_ids => %s)", gone)
+        db.rows("select pgbaton.delete_jobs(job_ids => %s)", gone)
+        db.rows("select pgbaton.enqueue_job('mail', to_jsonb('dead ' || %s))", name)
         db.rows("insert into pgbaton.enqueue_run values (%s, '{1}', '2000-01-01', 1)", name)
     for job, token in db.claim("mail").items():
         db.rows("select pgbaton.fail_job(%s, 'broke', %s)", job, token)
@@ -362,23 +368,23 @@ def aged(db: Session, clock: Clock) -> Session:
 BAD_ROWS = {
     "dead letters": (
         "delete on pgbaton.span",
-        "old.lo = (select job_id from pgbaton.dedup where dedup_id = 'bad')",
+        "old.lo = (select the bad dead letter)",
     ),
     "dedup ids": ("delete on pgbaton.dedup", "old.dedup_id = 'bad'"),
     "runs of Spark": ("delete on pgbaton.enqueue_run", "old.run_id = 'bad'"),
-    "days": ("insert on pgbaton.job", "new.singleton_key = 'k'"),
+    "finished jobs": ("delete on pgbaton.job", "old.payload = '\"bad\"'"),
 }
 """One row of what each of these steps has to do, and what it does with it."""
 LEFT = {
     "dead letters": "select count(*) from pgbaton.list_dead_jobs('mail')",
     "dedup ids": "select count(*) from pgbaton.dedup",
     "runs of Spark": "select count(*) from pgbaton.enqueue_run",
-    "days": "select count(*) from pgbaton.job_history as h where h.state = 'completed'",
+    "finished jobs": "select count(*) from pgbaton.job_history as h where h.state = 'completed'",
 }
 
 
 def maintained(db: Session, clock: Clock, is_done: Callable[[dict[str, Any]], bool]) -> Any:
-    """What maintenance says when it was done: a day that autovacuum uses is left for later."""
+    """What maintenance says when it was done: a row that failed is left for later."""
     for _ in range(10):
         db.stop_autovacuum()
         done = db.one("select pgbaton.run_maintenance()")
@@ -396,7 +402,7 @@ def test_one_bad_row_costs_that_row_alone(
     db = aged
     what, which = BAD_ROWS[step]
     if "select" in which:  # a trigger's condition holds no query
-        bad = db.one("select job_id from pgbaton.dedup where dedup_id = 'bad'")
+        bad = db.one("select id from pgbaton.job where payload #>> '{}' = 'dead bad'")
         which = f"old.lo = {bad}"
     poison(code, what, which)
     for _ in range(2):
@@ -407,7 +413,7 @@ def test_one_bad_row_costs_that_row_alone(
         assert status == "warn"
         assert name in detail
         left = {name: db.one(query) for name, query in LEFT.items()}  # type: ignore[arg-type]
-        assert left.pop(step) == (2 if step == "days" else 1)
+        assert left.pop(step) == 1
         assert set(left.values()) == {0}
     db.rows("drop trigger poisoned on " + what.split()[-1])  # type: ignore[arg-type]
     clock.advance("11 minutes")

@@ -14,7 +14,9 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import daily_partitions
 import pytest
+from load import wait_until
 from proof import record
 from sessions import Clock, Session
 
@@ -101,7 +103,10 @@ def neglected(db: Session, clock: Clock) -> Iterator[Session]:
     )
     days(db, clock)
     for n, name in enumerate(THREE):
-        db.enqueue("mail", dedup_id=name)
+        gone = [db.enqueue("mail", dedup_id=name)]  # the dedup id of a live job is kept
+        db.rows("select pgbaton.cancel_jobs(job_ids => %s)", gone)
+        db.rows("select pgbaton.delete_jobs(job_ids => %s)", gone)
+        db.enqueue("mail")
         db.rows("insert into pgbaton.enqueue_run values (%s, '{1}', '2000-01-01', 1)", name)
         db.rows("select pgbaton.spark_begin(%s, 1)", f"run {name}")
         db.rows(
@@ -212,7 +217,11 @@ WITHOUT_ROWS = {
     "suspect jobs": "only deletes, and skips locked rows",
     "note of the time": "one row",
     "inbox": "empties a table as a whole",
+    "retention": "tries each batch by itself",
+    "orphans": "tries each page by itself",
 }
+NOT_NEGLECTED = {"jobs of old days", "days", "idle lanes"}
+"""They have rows, but none in this database: see test_retention.py."""
 
 
 def test_every_step_handles_its_rows_by_themselves(neglected: Session) -> None:
@@ -226,6 +235,9 @@ def test_every_step_handles_its_rows_by_themselves(neglected: Session) -> None:
     for step in steps:
         found = db.one("select pgbaton._try_step(%s, pgbaton._now())", step)
         assert not found.get("failed"), (step, found)
+        if step in NOT_NEGLECTED:
+            assert found == {"rows": []}
+            continue
         assert len(found.get("rows", [])) >= (1 if step == "rates of keys" else 3) or (
             step in WITHOUT_ROWS and "rows" not in found
         ), (step, found)
@@ -301,31 +313,32 @@ EVENT = """
 """
 
 
-@pytest.mark.parametrize("event", ["ddl_command_end", "sql_drop"])
-def test_one_table_that_cannot_be_made_or_dropped(neglected: Session, event: str) -> None:
-    """An event trigger of somebody refuses it; the other days come and go."""
-    db = neglected
+def test_one_table_that_cannot_be_dropped(db: Session, clock: Clock) -> None:
+    """An event trigger of somebody refuses it; the other days go."""
+    clock.skip_midnight()
+    names = []
+    for _ in range(3):
+        names.append(daily_partitions.add_today(db.conn))
+        clock.advance("1 day")
+    clock.advance("20 days")
+    db.rows("select pgbaton._try_rows('jobs of old days', pgbaton._now(), '{}')")
+    droppable = "select cardinality(pgbaton._droppable_days(pgbaton._now()))"
+    wait_until(lambda: db.one(droppable) == 3, "older transactions to end")
     db.begin()
-    done = db.one("select pgbaton.run_maintenance()")
-    added, dropped = done["partitions_added"], done["days_dropped"]
-    assert added > 1
-    assert dropped >= 3  # those of this test, and what others have left
-    db.rollback()
-    db.begin()
-    wanted = db.one("select to_char(pgbaton._day(pgbaton._now()) + 2, 'YYYYMMDD')")
-    name, objects = f"job_history_{wanted}", "pg_event_trigger_ddl_commands"
-    if event == "sql_drop":  # a day that goes is renamed first, so each of them is met
-        name, objects = "job_report_old", "pg_event_trigger_dropped_objects"
-    db.conn.execute(EVENT.format(objects=objects, name=name, event=event))
+    # Against autovacuum, for which a drop does not wait.
+    db.rows("lock table pgbaton.job, pgbaton.job_history, pgbaton.job_report, pgbaton.job_error")
+    db.conn.execute(
+        EVENT.format(
+            objects="pg_event_trigger_dropped_objects",
+            name=f"job_report_{names[1]}",
+            event="sql_drop",
+        )
+    )
     done = db.one("select pgbaton.run_maintenance()")
     db.rollback()
-    failed = list(done["failed"])
-    if event == "sql_drop":
-        assert [one.partition(' "')[0] for one in failed] == ["days"] * dropped
-        assert (done["partitions_added"], done["days_dropped"]) == (added, 0)
-    else:
-        assert failed == [f'partitions "{name}"']
-        assert (done["partitions_added"], done["days_dropped"]) == (added - 1, dropped)
+    daily_partitions.drop_all(db.conn)
+    assert [one.replace("-", "") for one in done["failed"]] == [f'days "{names[1]}"']
+    assert done["days_dropped"] == 2
 
 
 def test_one_key_that_cannot_be_handed_on(neglected: Session) -> None:

@@ -301,10 +301,9 @@ def test_a_snapshot_is_one_moment_for_all_reads(
         then.count()
 
 
-def test_retention_waits_for_a_snapshot(
+def test_a_snapshot_keeps_the_jobs_that_retention_deletes(
     spark: SparkSession, dsn: str, conn: Conn, queues: None
 ) -> None:
-    """A partition that is dropped is gone for older snapshots too."""
     conn.execute("select pgbaton.enqueue_batch('mail', array_fill('{}'::jsonb, array[50]))")
     conn.execute(
         "select pgbaton.complete_claim(max(lease_token))"

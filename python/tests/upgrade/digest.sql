@@ -1,5 +1,6 @@
 -- Everything the catalog knows of the schema pgbaton, one fact a line: kind, object, fact.
--- Two installations are the same when these lines are. Days are taken out of the names and bounds of partitions.
+-- Two installations are the same when these lines are. The daily partitions of earlier versions are left
+-- out: they are data, which maintenance removes (test_aged.py).
 with relations as (
     select c.* from pg_class as c where c.relnamespace = 'pgbaton'::regnamespace
 ),
@@ -162,9 +163,7 @@ facts (kind, object, fact) as (
     where e.extname = 'pgbaton'
 )
 
-select distinct
-    f.kind,
-    regexp_replace(f.object, '_20[0-9]{6}', '_DAY', 'g') as object,
-    regexp_replace(regexp_replace(f.fact, '_20[0-9]{6}', '_DAY', 'g'), '''20[0-9]{2}-[0-9]{2}-[0-9]{2}''|Day 20[0-9-]{8}', 'DAY', 'g') as fact
+select distinct f.kind, f.object, f.fact
 from facts as f
+where f.object !~ '_20[0-9]{6}'
 order by 1, 2, 3

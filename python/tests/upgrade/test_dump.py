@@ -107,7 +107,7 @@ def test_an_extension_is_dumped_and_restored(
     # Restored by a server whose clock says another day than the one that was dumped.
     name = f"pgbaton--{_assemble.version(frozen.CHECKOUT)}.sql"
     today = (scripts / name).read_text()
-    later = today.replace("clock_timestamp()", f"clock_timestamp() + interval '{days} days'")
+    later = today.replace("clock_timestamp() $$", f"clock_timestamp() + interval '{days} days' $$")
     assert later != today
     (extension_server.folder / "extension" / name).write_text(later)
     restored = extension_server.database("restored")
@@ -140,14 +140,15 @@ def test_every_table_can_be_replicated(
             select c.oid::regclass::text from pg_class as c
             where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p')
                 and c.relpersistence = 'p' and c.relreplident <> 'f' and not exists (
-                    select from pg_index as i where i.indrelid = c.oid and i.indisprimary
+                    select from pg_index as i
+                    where i.indrelid = c.oid and (i.indisprimary or i.indisreplident)
                 )
         """).fetchall()
         assert without == []
 
 
 def lives_in_full(dsn: str) -> None:
-    """Every kind of update and delete, until the day is dropped."""
+    """Every kind of update and delete, until retention has taken the jobs."""
     with psycopg.connect(dsn, autocommit=True) as conn:
         conn.execute(
             "select pgbaton.cancel_jobs(job_ids => array(select lo from pgbaton.span limit 9))"

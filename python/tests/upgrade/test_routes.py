@@ -73,7 +73,7 @@ def test_every_function_works_in_an_extension(
         call_everything(client)
         checks = {check.check_name: check for check in client.health()}
     assert checks["partitions"].status == "ok"
-    assert "is an extension here" in checks["partitions"].detail
+    assert "no daily partitions" in checks["partitions"].detail
 
 
 @pytest.fixture

@@ -207,8 +207,8 @@ def test_a_restore_without_comments_and_privileges_is_upgraded(route, tmp_path):
     assert installer.upgrade(restored) == "upgraded"
     with psycopg.connect(restored) as conn:
         different = frozen.facts(conn) ^ route.fresh_facts()
-    # A restore brackets views differently, and the partitions of days stay without a comment.
-    assert [f for f in different if f[0] not in ("view", "rule") and "DAY of" not in f[2]] == []
+    # A restore brackets views differently.
+    assert [f for f in different if f[0] not in ("view", "rule")] == []
     assert finish(restored) == JOBS - 30
 
 

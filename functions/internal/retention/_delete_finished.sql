@@ -1,0 +1,46 @@
+create or replace function pgbaton._delete_finished(spans pgbaton.job_history[])
+returns bigint
+language plpgsql volatile
+as $$
+declare
+    v_of record;
+    v_ids bigint[];
+    v_parents bigint[];
+begin
+    select min(s.day) as first_day, max(s.day) as last_day into v_of
+    from unnest(spans) as s;
+    -- A live job may read its parents' results. Whoever adds a child locks the parent's row, so all edges are visible.
+    v_parents := array(
+        select p.parent_id
+        from unnest(spans) as s
+        cross join lateral (
+            select distinct e.parent_id from pgbaton.job_edge as e
+            where e.parent_id between s.lo and s.hi
+                and exists (select from pgbaton.span as c where pgbaton._covers(c.lo, c.hi, e.child_id) offset 0)
+        ) as p
+    );
+    v_ids := array(select generate_series(s.lo, s.hi) from unnest(spans) as s);
+    if v_parents = '{}' then
+        delete from pgbaton.job_history as h
+        where h.lo = any (array(select s.lo from unnest(spans) as s))
+            and h.day between v_of.first_day and v_of.last_day;
+    else
+        v_ids := array(select unnest(v_ids) except select unnest(v_parents));
+        perform pgbaton._carve_history(v_ids);
+    end if;
+    perform pgbaton._delete_job_rows(v_ids, v_of.first_day, v_of.last_day);
+    delete from pgbaton.dedup as d
+    where d.ctid = any (array(
+        select o.ctid
+        from unnest(spans) as s
+        cross join lateral (
+            select n.ctid from pgbaton.dedup as n
+            where n.queue_id = s.queue_id and n.job_id between s.lo and s.hi
+            for update skip locked
+        ) as o
+    ));
+    return cardinality(v_ids);
+end;
+$$;
+comment on function pgbaton._delete_finished(pgbaton.job_history[]) is
+'Deletes the jobs of locked history rows, except the parents of live jobs, and returns how many.';

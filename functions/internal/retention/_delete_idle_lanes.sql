@@ -1,0 +1,29 @@
+create or replace function pgbaton._delete_idle_lanes(queue_ids integer[])
+returns void
+language plpgsql volatile
+as $$
+declare
+    -- Whoever uses a lane has the queue's policy lock, or that of _store_staged.
+    v_locked constant integer[] := array(
+        select q.id
+        from (
+            select n.id, n.name from pgbaton.queue as n where n.id = any (queue_ids)
+            order by random()  -- a few an hour, and none that is always busy starves the others
+            limit 20
+            for no key update skip locked
+        ) as q
+        where pg_try_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 3) and pgbaton._try_queue_lock(q.name)
+    );
+    v_ids constant integer[] := array(select l.id from pgbaton._idle_lanes(v_locked) as l);
+begin
+    -- An older snapshot still sees the lanes: its next call on the queue raises 40001.
+    update pgbaton.queue as q set is_paused = q.is_paused
+    where q.id = any (array(select l.queue_id from pgbaton.lane as l where l.id = any (v_ids)));
+    delete from pgbaton.watermark as w where w.kind = 'lane' and w.lane_id = any (v_ids);
+    delete from pgbaton.rewind as r where r.lane_id = any (v_ids);
+    delete from pgbaton.lane as l where l.id = any (v_ids);
+end;
+$$;
+comment on function pgbaton._delete_idle_lanes(integer[]) is
+'Deletes the _idle_lanes of these queues, since claims look at every lane. Skips a queue that has open producers, and
+keeps new ones waiting until the transaction ends.';

@@ -1,0 +1,14 @@
+create or replace function pgbaton._delete_job_rows(job_ids bigint[], first_day date, last_day date)
+returns void
+language plpgsql volatile
+as $$
+begin
+    delete from pgbaton.job_report as r where r.job_id = any (job_ids) and r.day between first_day and last_day;
+    delete from pgbaton.job_error as e where e.job_id = any (job_ids) and e.day between first_day and last_day;
+    with edges as (delete from pgbaton.job_edge as e where e.child_id = any (job_ids) returning e.child_id)
+    delete from pgbaton.job_wait as w where w.child_id = any (array(select e.child_id from edges as e));
+    delete from pgbaton.job as j where j.id = any (job_ids) and j.day between first_day and last_day;
+end;
+$$;
+comment on function pgbaton._delete_job_rows(bigint[], date, date) is
+'Deletes the payloads, reports, errors and dependencies of jobs that have neither a span nor history any more.';

@@ -1,0 +1,49 @@
+create or replace function pgbaton._empty_days(at timestamptz, days date[])
+returns void
+language plpgsql volatile
+as $$
+declare
+    v_deadline constant timestamptz := pgbaton._deadline('3 seconds');
+    v_day date;
+    v_table record;
+    v_ids bigint[];
+    v_after bigint;
+    v_size integer := 256;
+    v_is_over boolean := false;
+begin
+    foreach v_day in array days loop
+        for v_table in
+            select
+                p.parent || to_char(v_day, '_YYYYMMDD') as name,
+                case p.parent when 'job' then 'id' when 'job_history' then 'lo' else 'job_id' end as id
+            from pgbaton._daily_partitions() as p
+            where p.day = v_day
+            order by p.parent
+        loop
+            v_after := 0;
+            loop
+                execute format(
+                    'select array(select %1$I from pgbaton.%2$I where %1$I > $1 order by 1 limit $2)',
+                    v_table.id, v_table.name
+                ) into v_ids using v_after, v_size;
+                exit when v_ids = '{}';
+                if v_is_over then
+                    return;
+                end if;
+                v_is_over := pgbaton._move_jobs(at, v_day, v_ids) > 0 and pgbaton._is_past(v_deadline);
+                v_after := v_ids[cardinality(v_ids)];
+                v_size := least(v_size + cardinality(v_ids), 8192);
+            end loop;
+        end loop;
+        if pgbaton._is_day_empty(v_day) then
+            delete from pgbaton.watermark as w where w.kind = 'empty day' and w.lane_id = v_day - date '1970-01-01';
+            insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
+            values ('empty day', v_day - date '1970-01-01', 0, pg_current_xact_id(), at);
+        end if;
+        exit when pgbaton._is_past(v_deadline);
+    end loop;
+end;
+$$;
+comment on function pgbaton._empty_days(timestamptz, date[]) is
+'Empties the daily partitions of these days, for three seconds at most, and notes which transaction left a day
+empty.';

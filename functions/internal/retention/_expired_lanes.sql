@@ -1,0 +1,36 @@
+create or replace function pgbaton._expired_lanes(at timestamptz)
+returns table (lane_id integer, before timestamptz)
+language plpgsql stable
+as $$
+begin
+    -- From the index and not from the table of lanes, which lacks those of dropped queues.
+    return query (
+        with recursive oldest as (
+            (
+                select h.lane_id, h.finished_at, h.queue_id from pgbaton.job_history_default as h
+                order by h.lane_id, h.finished_at
+                limit 1
+            )
+            union all
+            select n.lane_id, n.finished_at, n.queue_id
+            from oldest as o
+            cross join lateral (
+                select h.lane_id, h.finished_at, h.queue_id from pgbaton.job_history_default as h
+                where h.lane_id > o.lane_id
+                order by h.lane_id, h.finished_at
+                limit 1
+            ) as n
+        )
+        select o.lane_id, b.before
+        from oldest as o
+        cross join lateral pgbaton._expired_before(
+            at, (select q.retention from pgbaton.queue as q where q.id = o.queue_id)
+        ) as b (before)
+        where o.finished_at < b.before
+        order by b.before - o.finished_at desc, o.lane_id
+    );
+end;
+$$;
+comment on function pgbaton._expired_lanes(timestamptz) is
+'The lanes that have finished jobs past their retention, the most overdue first, and the time before which they
+ended. Reads one row of each lane.';

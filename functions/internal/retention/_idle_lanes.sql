@@ -1,0 +1,39 @@
+create or replace function pgbaton._idle_lanes(queue_ids integer[])
+returns setof pgbaton.lane
+language plpgsql stable
+as $$
+declare
+    v_idle constant pgbaton.lane[] := array(
+        select l::pgbaton.lane
+        from pgbaton.queue as q
+        -- The first lane stays, so a queue without labels is never locked for this.
+        cross join lateral (select n.* from pgbaton.lane as n where n.queue_id = q.id order by n.id offset 1) as l
+        where (queue_ids is null or q.id = any (queue_ids))
+            and not exists (select from pgbaton.job_history_default as h where h.lane_id = l.id offset 0)
+            and not exists (select from pgbaton.claimable_span as s where s.lane_id = l.id offset 0)
+            and not exists (select from pgbaton.spark_chunk as c where c.queue_id = q.id)
+            and not exists (
+                select from pgbaton.schedule as s
+                where s.queue_id = q.id and s.priority = l.priority and s.job_type = l.job_type and s.tags @> l.tags
+            )
+    );
+    v_live record;
+begin
+    if cardinality(v_idle) = 0 then
+        return;
+    end if;
+    -- No index finds the other live jobs by lane. Producers wait for this scan, hence the limit.
+    select array_agg(distinct s.lane_id) as lane_ids, count(*) as spans into v_live
+    from (
+        select n.lane_id from only pgbaton.span as n where not n.ready
+        union all
+        select n.lane_id from pgbaton.leased_span as n
+        limit 250000
+    ) as s;
+    return query
+    select l.* from unnest(v_idle) as l where v_live.spans < 250000 and l.id <> all (coalesce(v_live.lane_ids, '{}'));
+end;
+$$;
+comment on function pgbaton._idle_lanes(integer[]) is
+'The lanes of these queues (null: all) that no job, staged row or schedule uses. One snapshot, so a job that moves
+between tables is seen. Does not look at daily partitions.';

@@ -1,0 +1,17 @@
+create or replace function pgbaton._queues_with_idle_lanes(at timestamptz)
+returns text[]
+language plpgsql volatile
+as $$
+begin
+    if not pgbaton._is_read_committed()
+        or (pgbaton._cursor('idle lanes')).recorded_at between at - interval '1 hour' and at
+        or exists (select from pgbaton._daily_partitions())
+    then
+        return '{}';
+    end if;
+    perform pgbaton._set_cursor('idle lanes', 0, 0, at);
+    return array(select l.queue_id::text from pgbaton._idle_lanes(null) as l group by l.queue_id order by l.queue_id);
+end;
+$$;
+comment on function pgbaton._queues_with_idle_lanes(timestamptz) is
+'The queues that have _idle_lanes; once an hour, and only under READ COMMITTED, where a second look sees new jobs.';

@@ -1,0 +1,12 @@
+create or replace function pgbaton._deadline(budget interval)
+returns timestamptz
+language sql volatile
+as $$
+    select least(
+        clock_timestamp() + budget,
+        statement_timestamp() + nullif(current_setting('statement_timeout')::interval, '0') / 3
+    )
+$$;
+comment on function pgbaton._deadline(interval) is
+'When a maintenance step stops starting batches: after its budget, or a third into statement_timeout. In real time, as
+the timeout is, and so only for _is_past.';

@@ -1,0 +1,27 @@
+create or replace function pgbaton._sequences_behind()
+returns table (sequence regclass, needed bigint)
+language plpgsql stable
+as $$
+begin
+    -- From the ends of indexes. A sequence that only tells whether a feature was ever used needs 1.
+    return query
+    select n.name::regclass, n.needed
+    from (values
+        ('pgbaton.job_id_seq', (select max(j.id) from pgbaton.job as j)),
+        ('pgbaton.position_seq', (
+            select max(w.value) from pgbaton.watermark as w where w.kind = 'horizon' and w.lane_id = 0
+        )),
+        ('pgbaton.baton_release_id_seq', greatest(
+            (select max(r.id) from pgbaton.baton_release as r), (select max(r.id) from pgbaton.rewind as r)
+        )),
+        ('pgbaton.cohort_seq', (select max(s.cohort) from pgbaton.suspect_job as s)),
+        ('pgbaton.edge_seq', (
+            select 1 where exists (select from pgbaton.job_wait) or exists (select from pgbaton.queue_limit)
+        ))
+    ) as n (name, needed)
+    where case when n.needed is not null then n.needed > pgbaton._sequence_value(n.name::regclass) end;
+end;
+$$;
+comment on function pgbaton._sequences_behind() is
+'The sequences that are behind what the tables hold, as after logical replication, and the value that each needs.
+Not those of identity columns, whose primary keys refuse a reused value.';

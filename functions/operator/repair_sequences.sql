@@ -1,0 +1,77 @@
+create or replace function pgbaton.repair_sequences()
+returns integer
+language plpgsql volatile security definer
+set search_path = pg_catalog, pg_temp
+as $$
+declare
+    v_count integer;
+begin
+    perform pgbaton._require_all_queues('operate');
+    if not pgbaton._is_read_committed() then
+        raise exception using
+            errcode = 'feature_not_supported',
+            message = 'repair_sequences must see all committed jobs',
+            hint = 'Call it under READ COMMITTED.';
+    end if;
+    perform pg_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 0);
+    if not exists (select from pgbaton._sequences_behind()) then
+        return 0;
+    end if;
+    -- The gap leaves room for values that no row shows any more, such as the ids of deleted jobs and the tokens of
+    -- finished claims, which clients may still hold.
+    select count(setval(n.sequence, n.needed + n.gap)) into v_count
+    from (
+        select u.sequence, max(u.needed) as needed, max(u.gap) as gap
+        from (
+            select b.sequence, b.needed, 0 as gap from pgbaton._sequences_behind() as b
+            union all
+            select v.name::regclass, v.needed, v.gap
+            from (values
+                ('pgbaton.job_id_seq', greatest(
+                    (select max(j.id) from pgbaton.job as j), (select max(d.job_id) from pgbaton.dedup as d)
+                ), 1000000),
+                ('pgbaton.position_seq', (
+                    select (max(greatest(s.position, s.key_position + s.hi - s.lo)) / 64 + 1) * 64
+                    from pgbaton.span as s
+                ), 0),
+                ('pgbaton.lease_token_seq', (
+                    select coalesce(max(s.lease_token), 0) from pgbaton.span as s
+                ), 1000000000000),
+                ('pgbaton.baton_release_id_seq', greatest(
+                    (select max(abs(r.id)) from pgbaton.baton_release as r),
+                    (select max(abs(r.id)) from pgbaton.deferred_release as r)
+                ), 0),
+                ('pgbaton.queue_id_seq', greatest(
+                    (select max(q.id) from pgbaton.queue as q), (select max(h.queue_id) from pgbaton.job_history as h)
+                ), 0),
+                ('pgbaton.lane_id_seq', greatest(
+                    (select max(l.id) from pgbaton.lane as l),
+                    (select max(h.lane_id) from pgbaton.job_history_default as h)
+                ), 0),
+                ('pgbaton.audit_id_seq', (select max(a.id) from pgbaton.audit as a), 0),
+                ('pgbaton.permit_seq', greatest(
+                    (select max(p.version) from pgbaton.permit as p),
+                    (select max(k.version) from pgbaton.key_start as k)
+                ), 0)
+            ) as v (name, needed, gap)
+        ) as u
+        group by u.sequence
+    ) as n
+    where n.needed + n.gap > pgbaton._sequence_value(n.sequence);
+    -- These hold transaction ids and sessions of the other server, and are made anew when needed.
+    delete from pgbaton.watermark;
+    delete from pgbaton.sleeper;
+    -- A parent that ended while edge_seq was unused told no child.
+    perform pgbaton._leave_parents(array_agg(w.queue_id), array_agg(w.parent_id))
+    from (
+        select distinct on (n.parent_id) n.parent_id, n.queue_id from pgbaton.job_wait as n
+        where n.parent_id is not null
+    ) as w;
+    perform pgbaton._audit('repair_sequences', null, null, null, format('%s sequences', v_count));
+    return v_count;
+end;
+$$;
+comment on function pgbaton.repair_sequences() is
+'Advances the sequences past everything that is stored, and returns how many it changed: 0, with nothing done, if none
+is behind. Call it after a switch-over to a logical subscriber, which has no sequence values; until then enqueues and
+claims raise 55000. Reads all jobs. Raises PB009 for a narrowed role, or 0A000 unless under READ COMMITTED.';

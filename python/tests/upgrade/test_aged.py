@@ -1,0 +1,87 @@
+"""A database with many daily partitions is upgraded under load, and ends up with none."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+import daily_partitions
+import psycopg
+import pytest
+from invariants import assert_sound
+from load import Load, wait_until
+from routes import FROM_MAIN, routes
+
+CLOCK = (
+    "create or replace function pgbaton._now() returns timestamptz language sql volatile"
+    " as $$ select clock_timestamp() + interval '{} hours' $$"
+)
+QUEUES = """
+    select pgbaton.create_queue('mail', retention => '2 years', lease => '1 year'),
+        pgbaton.create_fifo_queue('orders', retention => '2 years', lease => '1 year'),
+        pgbaton.create_fifo_queue('blocked', retention => '2 years', max_attempts => 1)
+"""
+A_DAY = """
+    select pgbaton.run_maintenance();
+    select pgbaton.enqueue_batch('mail', array_fill('{day}'::jsonb, array[30]));
+    select pgbaton.complete_job(id, lease_token => lease_token, result => '{day}')
+    from pgbaton.claim_job_batch('w', array['mail'], batch_size => 30);
+    select pgbaton.enqueue_job('mail', delay => '10 years', dedup_id => '{day}');
+    select pgbaton.enqueue_job('blocked', singleton_key => '{day}') from generate_series(1, 2);
+    select pgbaton.fail_job(id, 'broke on {day}', lease_token)
+    from pgbaton.claim_job_batch('w', array['blocked']);
+"""
+KNOWN = """
+    select j.id, j.queue, j.state::text, j.payload, j.singleton_key, j.created_at, j.last_error,
+        j.attempt, j.finished_at, (select r.result from pgbaton.job_report as r where r.job_id = j.id)
+    from pgbaton.jobs as j where j.id <= %s order by j.id
+"""  # noqa: E501
+TOTALS = "select sum(completed), sum(failed_attempts) from pgbaton.job_totals(max_age => '0')"
+
+
+@routes(FROM_MAIN[0])
+@pytest.mark.parametrize(
+    "days", [6, pytest.param(120, marks=[pytest.mark.proof, pytest.mark.timeout(900)])]
+)
+def test_it_loses_nothing_and_converges(route, days):
+    dsn = route.install(route.old, "aged")
+    with psycopg.connect(dsn, autocommit=True) as conn, ThreadPoolExecutor(2) as threads:
+        conn.execute("set jit = off")
+        conn.execute(QUEUES)
+        for day in range(-20 - days, -20):
+            conn.execute(CLOCK.format(24 * day))
+            conn.execute(A_DAY.format(day=day))
+        assert conn.execute(TOTALS).fetchone() == (30 * days, days)
+        conn.execute(CLOCK.format(0))
+        [(last,)] = conn.execute("select max(id) from pgbaton.job")
+        known = conn.execute(KNOWN, [last]).fetchall()
+        assert len(known) == 33 * days
+        assert conn.execute(daily_partitions.COUNT).fetchone()[0] > 4 * days
+        load = Load(dsn)
+
+        def days_left():
+            # A drop that found the tables in use rests for ten minutes.
+            conn.execute("delete from pgbaton.watermark where kind = 'days in use'")
+            assert "failed" not in conn.execute("select pgbaton.run_maintenance()").fetchone()[0]
+            left = "select count(*) from pgbaton._daily_partitions() where day < current_date - 2"
+            return conn.execute(left).fetchone()[0]
+
+        running = [threads.submit(role, 0) for role in (load.produce, load.work)]
+        try:
+            wait_until(lambda: len(load.completed) > 20, "jobs to be completed")
+            route.upgrade(dsn)
+            wait_until(lambda: days_left() == 0, "the old days to go")
+        finally:
+            load.stop.set()
+            for one in running:
+                one.result()
+        assert not load.refused
+
+        # The days that the earlier version had made ahead.
+        conn.execute(CLOCK.format(24 * 20))
+        wait_until(lambda: days_left() + _partitions(conn) == 0, "all days to go")
+        assert conn.execute(KNOWN, [last]).fetchall() == known
+        assert conn.execute(TOTALS).fetchone() == (30 * days + len(load.completed), days)
+        load.check(conn)
+        assert_sound(conn)
+
+
+def _partitions(conn):
+    return conn.execute(daily_partitions.COUNT).fetchone()[0]

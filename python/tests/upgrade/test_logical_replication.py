@@ -1,0 +1,92 @@
+"""A real subscriber follows a publication for all tables, and can take over."""
+
+import daily_partitions
+import psycopg
+import pytest
+from invariants import assert_sound
+from load import wait_until
+
+from pgbaton import embedded
+from pgbaton.install import install
+
+CLOCK = (
+    "create or replace function pgbaton._now() returns timestamptz language sql volatile"
+    " as $$ select clock_timestamp() + interval '{} days' $$"
+)
+A_DAY = """
+    select pgbaton.run_maintenance();
+    select pgbaton.enqueue_batch('mail', '{1,2,3,4,5}');
+    select pgbaton.fail_job(id, 'no', lease_token, false)
+    from pgbaton.claim_job_batch('w', '{mail}', batch_size => 1);
+    select pgbaton.fail_job(id, 'once', lease_token, true, '0')
+    from pgbaton.claim_job_batch('w', '{mail}', batch_size => 1);
+    select pgbaton.complete_claim(min(lease_token)) from pgbaton.claim_job_batch('w', '{mail}');
+    select pgbaton.enqueue_job('orders', singleton_key => 'k');
+"""
+JOBS = "select id, queue, state::text, last_error from pgbaton.jobs order by id"
+
+
+@pytest.fixture(scope="module")
+def server():
+    settings = {"wal_level": "logical", "max_wal_senders": "5", "jit": "off"}
+    with embedded.temporary_server(settings=settings) as own:
+        yield own
+
+
+@pytest.mark.parametrize("via_root", ["false", "true"])
+def test_a_subscriber_follows_keeps_grants_and_takes_over(server, via_root):
+    name = f"root_{via_root}"
+    here, there = server.dsn(dbname=f"{name}_a"), server.dsn(dbname=f"{name}_b")
+    with psycopg.connect(server.dsn(), autocommit=True) as admin:
+        admin.execute(f"create database {name}_a")
+        install(here)
+        with psycopg.connect(here, autocommit=True) as conn:
+            conn.execute("create table orders (day integer primary key)")
+            daily_partitions.add_today(conn)  # the subscriber keeps these
+        admin.execute(f"create database {name}_b template {name}_a")
+    with (
+        psycopg.connect(here, autocommit=True) as source,
+        psycopg.connect(there, autocommit=True) as copy,
+    ):
+        source.execute(
+            "create publication everything for all tables"
+            f" with (publish_via_partition_root = {via_root})"
+        )
+        source.execute(f"select pg_create_logical_replication_slot('{name}', 'pgoutput')")
+        copy.execute(
+            f"create subscription {name} connection '{here}' publication everything"
+            " with (create_slot = false, copy_data = false)"
+        )
+        source.execute("select pgbaton.create_queue('mail'), pgbaton.create_fifo_queue('orders')")
+        source.execute(f"create role {name} in role pgbaton_monitor")
+        source.execute(f"select pgbaton.grant_queue('{name}', 'orders', 'monitor')")
+        for day in (0, 4, 16, 20, 21):
+            source.execute(CLOCK.format(day))
+            source.execute(A_DAY)
+            source.execute("insert into orders values (%s)", [day])
+        wait_until(lambda: copy.execute("select from orders").rowcount == 5, "the subscriber")
+        jobs = source.execute(JOBS).fetchall()
+        assert len(jobs) == 5 * 6 - 2 * 4  # two days have expired
+        assert copy.execute(JOBS).fetchall() == jobs
+        assert copy.execute("select from pgbaton.job_error").rowcount == 5 + 3
+
+        ordered = [job[0] for job in jobs if job[1] == "orders"]
+        with copy.transaction():
+            copy.execute(f"set local session authorization {name}")
+            assert [job[0] for job in copy.execute(JOBS)] == ordered
+
+        copy.execute(f"alter subscription {name} disable")
+        enqueue = "select pgbaton.enqueue_job('orders', singleton_key => 'k')"
+        with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="repair_sequences"):
+            copy.execute(enqueue)
+        copy.execute("select pgbaton.repair_sequences()")
+        [(new,)] = copy.execute(enqueue)
+        assert new > jobs[-1][0]
+        ran = []
+        while claimed := copy.execute(
+            "select id, pgbaton.complete_job(id, lease_token => lease_token)"
+            " from pgbaton.claim_job_batch('w', '{orders}')"
+        ).fetchall():
+            ran.append(claimed[0][0])
+        assert ran == [*ordered, new]
+        assert_sound(copy)
