@@ -74,6 +74,7 @@ nav:
       - testing.md
   - Features:
       - schedules.md
+      - results.md
       - deduplication.md
       - workflows.md
       - limits.md

@@ -57,6 +57,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The job that blocks a key of {{ $labels.queue }} was retried {{ $value }} times.
+      - alert: PgbatonJobsStuck
+        expr: pgbaton_health_status{check=~"blocked jobs|paused jobs"} > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "There have been {{ $labels.check }} for an hour: pgbaton doctor."
       - alert: PgbatonUnhealthy
         expr: pgbaton_health_status{check!="failed jobs"} == 2
         for: 5m

@@ -27,7 +27,12 @@ tests:
       - {series: 'pgbaton_health_status{check="notify queue"}', values: '2x10'}
       - {series: 'pgbaton_health_status{check="failed jobs"}', values: '2x10'}
       - {series: 'pgbaton_counted_timestamp_seconds{queue="mail"}', values: '-7200x10'}
+      - {series: 'pgbaton_health_status{check="blocked jobs"}', values: '1x70'}
+      - {series: 'pgbaton_health_status{check="paused jobs"}', values: '0x30 1x40'}
     alert_rule_test:
+      - eval_time: 65m
+        alertname: PgbatonJobsStuck
+        exp_alerts: [{exp_labels: {severity: warning, check: blocked jobs}, exp_annotations: {summary: "There have been blocked jobs for an hour: pgbaton doctor."}}]
       - eval_time: 8m
         alertname: PgbatonDatabaseUnreachable
         exp_alerts: [{exp_labels: {severity: critical}, exp_annotations: {summary: "The exporter cannot ask the database, or may not."}}]

@@ -21,6 +21,8 @@ begin
         union all
         select * from pgbaton._health_of_queues(v_now, v_allowed)
         union all
+        select * from pgbaton._health_of_stuck_jobs(v_allowed)
+        union all
         select * from pgbaton._health_of_lines(v_now, v_allowed)
     ) as c;
 end;

@@ -16,6 +16,15 @@ declare
 begin
     v_span := pgbaton._take_one(v_queue.name, job_id, array['failed']::pgbaton.job_state[], 'requeue_dead_job');
     select j.* into strict v_old from pgbaton.job as j where j.id = requeue_dead_job.job_id and j.day = v_span.day;
+    -- Dedup ids precede spans in the lock order, so this cannot wait. A locked one is passing to a later job.
+    update pgbaton.dedup as d set job_id = v_new_id
+    where d.queue_id = v_queue.id and d.dedup_id = (
+        select n.dedup_id from pgbaton.dedup as n
+        where n.queue_id = v_queue.id and n.job_id = requeue_dead_job.job_id
+        limit 1
+        for no key update skip locked
+    );
+    perform pgbaton._refuse_superseded(v_span, is_in_place => false);
     perform pgbaton._finish(array[v_span], 'failed', 'requeued');
     if pgbaton._queued_job(v_queue, v_old.singleton_key) is not null then
         perform pgbaton._refuse_queued(
@@ -33,5 +42,6 @@ end;
 $$;
 comment on function pgbaton.requeue_dead_job(bigint) is
 'Enqueues a failed job anew, at the end of its line and of its key, and returns the new id. The failed one goes to
-history as requeued, and its key goes on. retry_job keeps id and place instead.
-Raises PB002 (no such job), PB003 (not failed), PB006 (the policy allows no further job of the key) or 22004.';
+history as requeued, and its key goes on. The new job takes over its dedup id. retry_job keeps id and place instead.
+Raises PB002 (no such job), PB003 (not failed), PB006 (the policy allows no further job of the key, or a later job
+superseded it) or 22004.';

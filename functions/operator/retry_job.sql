@@ -18,6 +18,7 @@ begin
             hint = 'Pass how many attempts to grant beyond the limit, 1 as a rule.';
     end if;
     v_span := pgbaton._take_one(queue, job_id, array['failed']::pgbaton.job_state[], 'retry_job');
+    perform pgbaton._refuse_superseded(v_span, is_in_place => true);
     if v_span.policy in ('stately', 'exclusive') then
         perform pgbaton._require_retry_place(v_span);
     end if;
@@ -64,5 +65,5 @@ comment on function pgbaton.retry_job(text, bigint, integer) is
 'Runs a failed job again: with the same id, at the same place in its key, and with extra_attempts more attempts. If it
 holds its key, the key stays blocked until it has ended. A key that went on without it runs it next; with the policies
 singleton and stately it goes to the end of its line. Waits for open producers of such a key.
-Raises PB001, PB002 (no such job in the queue), PB003 (not failed), PB006 (the policy leaves no place for it), 22004 or
-22023.';
+Raises PB001, PB002 (no such job in the queue), PB003 (not failed), PB006 (the policy leaves no place for it, or a later
+job superseded it), 22004 or 22023.';

@@ -2,6 +2,10 @@ create or replace function pgbaton.why_not_running(job_id bigint)
 returns text
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
     v_job constant pgbaton.job_info := pgbaton._job_info(job_id, 'operate');
@@ -13,8 +17,13 @@ declare
         when v_queue.is_limited and v_job.holds_key and v_job.state in ('pending', 'retry', 'unknown_retry')
             then pgbaton._why_key_closed(v_job, v_queue)
     end;
+    v_failed constant text := case
+        when v_job.state = 'failed' and v_job.finished_at is null
+            then pgbaton._why_failed(pgbaton._live_span(job_id), v_job.queue)
+    end;
+    v_answer text;
 begin
-    return case
+    v_answer := case
         when v_waits is not null then v_waits
         when v_job.state = 'active' then format(
             'Job %s is running: worker %s claimed it at %s, its lease ends at %s.',
@@ -24,11 +33,17 @@ begin
             'Job %s is being cancelled: worker %s has not acknowledged it, its lease ends at %s.',
             job_id, v_job.worker_id, v_job.lease_until
         )
-        when v_job.state = 'failed' and v_job.finished_at is null then format(
-            'Job %s failed after %s: %s. Call pgbaton.retry_job(%L, %s) to run it again '
-            'or pgbaton.skip_job(%L, %s) to give it up%s.',
+        when v_failed is not null then format(
+            'Job %s failed after %s: %s. %s%s.',
             job_id, case v_job.attempt when 1 then '1 attempt' else v_job.attempt || ' attempts' end,
-            coalesce(v_job.error_message, 'no error message'), v_job.queue, job_id, v_job.queue, job_id,
+            coalesce(v_job.error_message, 'no error message'),
+            case
+                when starts_with(v_failed, 'Call') then format(
+                    'Call pgbaton.retry_job(%1$L, %2$s) to run it again or pgbaton.skip_job(%1$L, %2$s) to give it up',
+                    v_job.queue, job_id
+                )
+                else rtrim(v_failed, '.')
+            end,
             case when v_job.holds_key then format('; key "%s" waits for it', v_job.singleton_key) else '' end
         )
         when v_job.finished_at is not null then format(
@@ -79,7 +94,22 @@ begin
             job_id, greatest(v_job.run_at, v_job.created_at), v_job.queue, v_job.job_type, v_job.tags
         )
     end;
+    if v_waits is not null or v_job.state = 'waiting' then
+        v_answer := concat_ws(' ', v_answer, (
+            select format('It is also delayed until %s.', t.run_at)
+            from (
+                select coalesce(nullif((pgbaton._live_span(job_id)).run_at, 'infinity'), (
+                    select w.run_at from pgbaton.job_wait as w where w.child_id = v_job.id limit 1
+                ))
+            ) as t (run_at)
+            where t.run_at > pgbaton._now()
+        ));
+    end if;
+    return pgbaton._why_upstream(job_id, v_answer);
 end;
 $$;
 comment on function pgbaton.why_not_running(bigint) is
-'Says in one sentence why a job is not running, and which call helps. Raises PB002 or 22004.';
+'Says why a job is not running. The first sentence gives the immediate reason. Then follows every other cause that needs
+an operator, each with the call that resolves it: a failed or cancelled job, a dependency cycle, or a paused queue or
+key. This includes the causes of the jobs that it waits for, directly or indirectly; it reads up to 10,000 of them and
+names up to 20 causes. Nothing is revealed about queues that you were not granted. Raises PB002 or 22004.';

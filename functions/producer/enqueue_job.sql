@@ -82,11 +82,11 @@ dedup_id: your own id for the job.
 on_duplicate: what happens when the queue knows the dedup_id already, or its policy allows no further job of the key.
 error raises PB006, and skip returns the id of the earlier job. With replace the new job takes the place of the earlier
 one, if nobody has claimed that, and the earlier one ends as replaced. The new job is as this call says, except that it
-stands at the same place and, without run_at or delay, has the same time.
+inherits the position, the children and, without run_at or delay, the due time.
 
-If the earlier job was claimed, replace does not touch it: the new job stands behind it, or is refused with PB006 where
-the policy is exclusive. An earlier job that has ended is no duplicate for replace. The call returns the id of the new
-job; enqueue_jobs also says what happened.
+If the earlier job was claimed, replace does not touch it: the new job waits until it has finished or failed
+permanently, or is refused with PB006 where the policy is exclusive. An earlier job that has ended is no duplicate for
+replace. The call returns the id of the new job; enqueue_jobs also says what happened.
 debounce: with replace, instead of a run_at: the job runs when no other has replaced it for so long. max_wait: but so
 long after the first of these jobs at the latest (null: there is no such limit).
 headers: an object of texts, up to 4 kB, that travels with the job, for example a trace context.

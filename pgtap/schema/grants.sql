@@ -54,6 +54,8 @@ insert into call values
 ('list_subscriptions', 'enqueue', $$pgbaton.list_subscriptions()$$, ''),
 ('list_subscriptions', 'enqueue', $$pgbaton.list_subscriptions('theirs')$$, 'PB009'),
 ('job_id_of', 'enqueue', $$pgbaton.job_id_of('theirs', 'active')$$, 'PB009'),
+('result_header', 'enqueue', $$(select 1 where pgbaton.result_header(repeat('t', 16)) is null)$$, ''),
+('wait_for_results', 'enqueue', $$(select state from pgbaton.wait_for_results(array[<completed>], repeat('t', 16), '0') where state is not null)$$, ''),
 ('requires_key', 'enqueue', $$pgbaton.requires_key('theirs')$$, 'PB009'),
 ('spark_begin', 'enqueue', $$pgbaton.spark_begin('run', 1)$$, ''),
 ('spark_run', 'enqueue', $$pgbaton.spark_run('their run')$$, ''),

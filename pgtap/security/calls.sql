@@ -10,6 +10,7 @@ from (
     ('everybody', '{version}'::text[]),
     ('producer', '{
         enqueue_job,enqueue_jobs,enqueue_batch,publish,subscribe,unsubscribe,list_subscriptions,job_id_of,two_phase_backoff,
+        result_header,wait_for_results,
         requires_key,enqueue_inbox_rows,note_enqueue_counts,spark_begin,spark_stage,spark_commit,spark_abort,spark_gc,
         spark_run,spark_unended,spark_ranges,spark_outcomes,spark_report,declare_schedule,spark_inbox_row
     }'),
@@ -70,7 +71,7 @@ insert into sample values
 ('', 'filter', '{"queue": "q"}'), ('^(create|declare)_schedule$', 'name', 's2'), ('', 'name', 's'),
 ('', 'cron', '0 1 * * *'), ('', 'ttl', '1 day'), ('', 'key', '{k}'), ('', 'prefix', '{}'), ('', 'after', '{}'), ('', 'until', '{}'),
 ('', 'run_id', 'run'), ('', 'parts', '1'), ('', 'part', '0'), ('', 'chunk_no', '1'), ('', 'attempt', '5a0f2c1e-0000-4000-8000-000000000001'),
-('', 'attempts', '{}'), ('', 'expected', '0');
+('', 'token', 'sixteen characters'), ('', 'attempts', '{}'), ('', 'expected', '0');
 
 create temporary table public_function as
 select p.oid, p.proname::text as name

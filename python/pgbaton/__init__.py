@@ -60,6 +60,7 @@ from pgbaton.models import (
     Verdict,
     WorkerInfo,
 )
+from pgbaton.results import JobHandle, JobNotCompleted
 from pgbaton.schedules import Schedule, scheduled_at
 from pgbaton.tasks import BadArguments, Codec, JobOptions, Task, task
 from pgbaton.worker import (
@@ -108,7 +109,9 @@ __all__ = [
     "JobAttempt",
     "JobDependency",
     "JobFilter",
+    "JobHandle",
     "JobInfo",
+    "JobNotCompleted",
     "JobOptions",
     "JobOutcome",
     "JobReport",

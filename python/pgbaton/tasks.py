@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping
 from datetime import timedelta
 from functools import cached_property, update_wrapper
 from operator import attrgetter
+from secrets import token_urlsafe
 from typing import Any, Generic, ParamSpec, TypeVar, Unpack, get_type_hints, overload
 from uuid import UUID
 
@@ -33,12 +34,14 @@ from pgbaton._round_trip import HEADER, Metadata, loaded, metadata_of, stored
 from pgbaton._runtime.hooks import is_asynchronous, unbound
 from pgbaton._runtime.outcomes import Rules, check_rules
 from pgbaton.models import ClaimedJob
+from pgbaton.results import JobHandle, check_token, header_of
 from pgbaton.schedules import Schedule, Schedules, schedules_of
 
 __all__ = ["BadArguments", "Codec", "JobOptions", "Task", "task"]
 
 P = ParamSpec("P")
 R = TypeVar("R")
+T = TypeVar("T")
 KEYS = (str, int, UUID)
 
 
@@ -90,6 +93,7 @@ class Task(Generic[P, R]):
         self.rules = rules
         self.schedules = schedules
         self._codec = codec
+        self._result_token: str | None = None
         self._signature = signature_of(function)
         for parameter in self._signature.parameters.values():
             if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
@@ -145,6 +149,89 @@ class Task(Generic[P, R]):
         answer: int | Coroutine[Any, Any, int] = producer.enqueue_job(self.queue, **job)
         return answer
 
+    @overload
+    def submit(
+        self: Task[P, Coroutine[Any, Any, T]], to: AsyncTarget, /, *args: P.args, **kwargs: P.kwargs
+    ) -> Coroutine[Any, Any, JobHandle[T]]: ...
+
+    @overload
+    def submit(
+        self, to: AsyncTarget, /, *args: P.args, **kwargs: P.kwargs
+    ) -> Coroutine[Any, Any, JobHandle[R]]: ...
+
+    @overload
+    def submit(
+        self: Task[P, Coroutine[Any, Any, T]], to: Target, /, *args: P.args, **kwargs: P.kwargs
+    ) -> JobHandle[T]: ...
+
+    @overload
+    def submit(self, to: Target, /, *args: P.args, **kwargs: P.kwargs) -> JobHandle[R]: ...
+
+    def submit(self, to: Target | AsyncTarget, /, *args: P.args, **kwargs: P.kwargs) -> Any:
+        """As `enqueue`, but returns a handle with which a producer can wait for the result.
+
+        Args:
+            to (Client | AsyncClient | psycopg.Connection | psycopg.AsyncConnection): as enqueue.
+            *args: of the function.
+            **kwargs: of the function.
+
+        Returns:
+            JobHandle: with the token of `with_result_token`, by default a random one.
+
+        Raises:
+            TypeError: on_duplicate is skip or replace and no token was chosen; or as enqueue.
+        """
+        if self._result_token is None and self.options.get("on_duplicate") in ("skip", "replace"):
+            raise TypeError(
+                f"duplicates of {self.name} can share a result only if they share a token:"
+                " call with_result_token(secret).submit(...)"
+            )
+        token = self._result_token or token_urlsafe()
+        answer = self.with_result_token(token).enqueue(to, *args, **kwargs)
+        if isinstance(answer, int):
+            return self.handle(answer, token)
+
+        async def submitted() -> JobHandle[Any]:
+            return self.handle(await answer, token)
+
+        return submitted()
+
+    def with_result_token(self, token: str) -> Task[P, R]:
+        """The same task, with jobs whose outcome the holder of this token can read.
+
+        Args:
+            token (str): a secret of at least 16 characters.
+
+        Returns:
+            Task: another one; this one stays as it is.
+
+        Raises:
+            ValueError: the token is too short.
+        """
+        check_token(token)
+        other = copy_of(self)
+        other._result_token = token
+        return other
+
+    @overload
+    def handle(self: Task[P, Coroutine[Any, Any, T]], job_id: int, token: str) -> JobHandle[T]: ...
+
+    @overload
+    def handle(self, job_id: int, token: str) -> JobHandle[R]: ...
+
+    def handle(self, job_id: int, token: str) -> JobHandle[Any]:
+        """The handle of a job that was submitted earlier, for example by another process.
+
+        Args:
+            job_id (int): of the original handle.
+            token (str): of the original handle.
+
+        Returns:
+            JobHandle: it decodes the result by the return annotation of this task.
+        """
+        check_token(token)
+        return JobHandle(job_id, token, self._decoded_result)
+
     def using(self, **options: Unpack[JobOptions]) -> Task[P, R]:
         """The same task with other options, for example `send.using(delay=HOUR).enqueue(...)`.
 
@@ -183,6 +270,8 @@ class Task(Generic[P, R]):
             own = self._made_of(self._dedup, self._dedup_parts, given, "task_dedup_id")
             job["dedup_id"] = scoped(self.name, own)
         job.update(self.options)  # type: ignore[typeddict-item]
+        if self._result_token is not None:
+            job["headers"] = {**dict(job.get("headers") or {}), **header_of(self._result_token)}
         metadata = {name: extra for name, (_, extra) in encoded.items() if extra}
         if metadata or HEADER in (job.get("headers") or ()):  # headers may be another job's
             job["headers"] = {**dict(job.get("headers") or {}), HEADER: str(json_value(metadata))}
@@ -279,6 +368,10 @@ class Task(Generic[P, R]):
 
     def _result(self, result: Any) -> Json:
         return result if result is None else self._codec.encode(result)
+
+    def _decoded_result(self, result: Json) -> Any:
+        hints = get_type_hints(annotated(self.function), include_extras=True)
+        return self._codec.decode(result, hints.get("return", Any))
 
     def _key_of(self, given: Mapping[str, Any]) -> str | None:
         if self._key is None:

@@ -79,16 +79,24 @@ class Job:
     was_skipped: bool = False
     since: float = NOON  # when the first came of those that replaced each other
     dedup_id: str | None = None
+    own_run_at: float | None = None  # while it waits for jobs
+    replacement: Job | None = None
+    successor: Job | None = None  # of a dead letter: the job that went ahead without it
+
+    def latest(self) -> Job:
+        return self.replacement.latest() if self.replacement else self
 
     def is_new(self) -> bool:
         return self.state in ("pending", "waiting") and not self.was_claimed
 
     def settles(self, on_failed: str) -> bool:
         """Whether a job that waits for this one needs to wait no more."""
+        if self.replacement:
+            return self.replacement.settles(on_failed)
         return (
             self.state == "completed"
             or self.was_skipped
-            or (on_failed == "run" and self.state in (*FINAL, "failed"))
+            or (on_failed != "wait" and self.state in (*FINAL, "failed"))
         )
 
     def seen(self, now: int) -> tuple[Any, ...]:
@@ -199,9 +207,44 @@ class Model:
             return "rejected"
         if queued or (known and known.is_new()):
             return "replaced"
-        is_known = known and known.state not in FINAL and (known.state != "failed" or known.holds)
-        runs = queue == "stately" and any(j.state in LEASED for j in self.of_key(queue, key))
-        return "behind" if is_known or runs else "enqueued"
+        earlier = self.predecessors(queue, key, known)
+        return "behind" if any(j.state != "failed" or j.holds for j in earlier) else "enqueued"
+
+    def predecessors(self, queue: str, key: str | None, known: Job | None) -> tuple[Job, ...]:
+        """The claimed jobs that a new one supersedes and waits for."""
+        found = [known] if known else []
+        for job in (known, self.queued(queue, key)):
+            found += job.after if job and job.on_failed == "supersede" else ()
+        if queue == "stately":
+            found += [
+                j
+                for j in self.of_key(queue, key)
+                if j.state in LEASED or (j.state not in ("pending", "failed") and j.attempt > 0)
+            ]
+        live = {j.id: j for j in found if j.state not in FINAL and not j.is_new()}
+        return tuple(live[job_id] for job_id in sorted(live))
+
+    def is_superseded(self, job: Job, call: str) -> bool:
+        """Whether the dead letter would run after its successor."""
+        if call == "requeue":
+            return job.successor is not None or any(
+                j.on_failed == "supersede" and any(p is job for p in j.after)
+                for j in self.waiting_for_jobs()
+            )
+        if job.successor is None:
+            return False
+        last = job.successor.latest()
+        return not (job.holds and last.key == job.key and last.state not in FINAL)
+
+    def pass_predecessors(self) -> None:
+        """Successors stop waiting for the jobs that have finished or failed, last one first."""
+        for job in self.jobs.values():
+            while job.on_failed == "supersede" and job.after and job.after[-1].settles("run"):
+                if job.after[-1].state == "failed" and job.state not in FINAL:
+                    job.after[-1].successor = job
+                if len(job.after) == 1 and job.state not in FINAL:
+                    break
+                job.after = job.after[:-1]
 
     def replace(
         self,
@@ -214,6 +257,7 @@ class Model:
         max_wait: int | None,
     ) -> None:
         """What was not claimed ends, and the new job has its place if that is of its key."""
+        earlier = self.predecessors(queue, key, known)
         queued = self.queued(queue, key)
         if known and not known.is_new():
             known = None
@@ -223,16 +267,25 @@ class Model:
         wait = delay if debounce is None else debounce
         run_at = None if wait is None else self.now + wait
         if place is None:
-            self.enqueue(job_id, queue, key, run_at)
-            return
-        if debounce is not None and max_wait is not None:
-            run_at = max(self.now, min(self.now + debounce, place.since + max_wait))
-        if run_at is None:
-            run_at = place.run_at if place.run_at and not place.after else self.now
+            self.enqueue(job_id, queue, key, float("inf") if earlier else run_at)
+        else:
+            if debounce is not None and max_wait is not None:
+                run_at = max(self.now, min(self.now + debounce, place.since + max_wait))
+            if run_at is None:
+                run_at = (place.own_run_at if place.after else place.run_at) or self.now
+            self.inherit(job_id, place, float("inf") if earlier else run_at)
+        job = self.jobs[job_id]
+        if earlier:
+            job.after, job.on_failed, job.own_run_at = earlier, "supersede", run_at
+        for replaced in filter(None, (known, place)):
+            replaced.replacement = job
+
+    def inherit(self, job_id: int, place: Job, run_at: float) -> None:
+        queue, key = place.queue, place.key
         job = Job(job_id, queue, key, place.place, self.draw(), run_at, place.state)
         job.since, job.holds = place.since, place.holds
         was_ready = place.ready or (job.holds and (queue, key) in self.paused)
-        place.state, place.ready, place.holds, place.after = "unscheduled", False, False, ()
+        place.state, place.ready, place.holds = "unscheduled", False, False
         self.jobs[job_id] = job
         if not self.is_due(job) and queue in ("singleton", "stately"):
             job.state = "pending"  # it is not in line while it waits for its time
@@ -244,6 +297,24 @@ class Model:
             if self.is_due(job) and was_ready and (place.run_at or 0) <= self.now:
                 job.run_at = place.run_at
 
+    def leads_to(self, queue: str, key: str | None, parent: Job) -> bool:
+        """Whether a job at the end of another key than the parent's would be behind its child."""
+        seen = {parent.id}
+        line = [j for j in self.of_key(queue, key) if j.state != "failed" and key != parent.key]
+        while line:
+            job = line.pop()
+            if job.id in seen or job.state in FINAL:
+                continue
+            seen.add(job.id)
+            parents = [p.latest() for p in job.after]
+            if any(p is parent for p in parents):
+                return True
+            line += parents
+            if job.state == "waiting":
+                others = self.of_key(job.queue, job.key)
+                line += [j for j in others if j.holds or (j.after and j.place < job.place)]
+        return False
+
     def waiting_for_jobs(self) -> list[Job]:
         return [j for j in self.jobs.values() if j.after and j.state not in FINAL]
 
@@ -253,8 +324,8 @@ class Model:
     def let_run(self, job: Job) -> None:
         """It waits for no job any more."""
         job.after = ()
-        job.run_at = self.now
-        if job.state == "pending":
+        job.run_at = max(self.now, job.own_run_at or 0)
+        if job.state == "pending" and (job.holds or job.queue not in LINED):
             self.make_ready(job)
 
     def reveal(self) -> None:
@@ -610,6 +681,9 @@ class Machine(RuleBasedStateMachine):
             return
         known = self.model.known(queue, dedup_id)
         expected = self.model.verdict_on_replacing(queue, name, known)
+        if queue in FIFO and known and known.is_new() and self.model.leads_to(queue, name, known):
+            self.refused("PB006", query, *given)
+            return
         [(job, outcome)] = self.rows(query, *given)
         assert outcome.partition(":")[0] == expected
         if job is not None:
@@ -735,12 +809,22 @@ class Machine(RuleBasedStateMachine):
         self.model.recover(self.model.ended_leases())
         # It looks at who waits before and perhaps also after that.
         held = {row[0] for row in self.conn.execute("select child_id from pgbaton.job_wait")}
+        self.model.pass_predecessors()
         for job in self.model.waiting_for_jobs():
             if job.id not in held:
                 assert self.model.is_free(job)
                 self.model.let_run(job)
+                self.line_up_released(job)
         if not self.conn.execute("select from pgbaton.baton_release").fetchall():
             assert not any(self.model.is_free(job) for job in self.model.waiting_for_jobs())
+
+    def line_up_released(self, job: Job) -> None:
+        """Under singleton and stately a released job gets an idle key in this call or the next."""
+        if job.queue in LINED and job.queue not in FIFO and self.model.is_due(job):
+            job.state, job.place = "waiting", self.model.draw()
+            holds = "select from pgbaton.span where lo = %s and held_key is not null"
+            if self.conn.execute(holds, [job.id]).fetchall():
+                self.model.hand_on(job.queue, job.key)
 
     def check_order(self, claimed: list[Job], open_to_all: list[Job]) -> None:
         """The first in line of the new jobs of a queue; and the head of each key."""
@@ -984,6 +1068,8 @@ class Machine(RuleBasedStateMachine):
         }[call]
         if job.state not in accepted:
             self.refused("PB003", query, job.queue, job.id)
+        elif call in ("retry", "requeue") and self.model.is_superseded(job, call):
+            self.refused("PB006", query, job.queue, job.id)
         elif self.model.is_locked(job.queue, job.key) and waits_for_producers(call, job):
             self.blocked(query, job.queue, job.id)
         elif (call == "retry" and self.model.is_retry_taken(job)) or (
@@ -1013,6 +1099,8 @@ class Machine(RuleBasedStateMachine):
         elif call == "requeue":
             self.model.end(job, "resolved")
             self.model.enqueue(answer, job.queue, job.key, None)
+            if self.model.known(job.queue, job.dedup_id) is job:
+                self.model.jobs[answer].dedup_id = job.dedup_id
         else:
             self.model.end(job, "unknown_stopped" if call == "give_up" else self.model.gone(job))
 

@@ -364,6 +364,8 @@ def publish(client: Client) -> None:
     assert not client.unsubscribe("hooks", "order.*")
     assert client.publish("order.made", {}) == []
     assert client.job_id_of("mail", "never") is None
+    assert [*client.result_header("t" * 16)] == ["pgbaton-result-key"]
+    assert [o.state for o in client.wait_for_results([1], "t" * 16, timedelta(0))] == [None]
     assert client.job_id_of("mail", "once") is not None
 
 

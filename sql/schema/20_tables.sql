@@ -244,6 +244,7 @@ create table pgbaton.job_report (
     current_stage text,
     last_error text,
     result jsonb,
+    superseded_by bigint,
     constraint job_report_pkey primary key (job_id, day)
 ) partition by range (day);
 comment on table pgbaton.job_report is
@@ -257,6 +258,8 @@ comment on column pgbaton.job_report.retry_count is 'How often it went to retry.
 comment on column pgbaton.job_report.current_stage is 'What the worker is doing.';
 comment on column pgbaton.job_report.last_error is 'Last error message.';
 comment on column pgbaton.job_report.result is 'What the worker returned.';
+comment on column pgbaton.job_report.superseded_by is
+'Of a dead letter: the later job of its dedup id that went ahead without it. It must not run after that job.';
 
 create table pgbaton.job_error (
     job_id bigint not null,

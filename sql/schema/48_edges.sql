@@ -12,8 +12,8 @@ create table pgbaton.job_edge (
     constraint job_edge_pkey primary key (child_id, ordinal)
 );
 comment on table pgbaton.job_edge is
-'Which job waits for which: written once, deleted with the child. What is settled is not noted here: it is told
-by the state of the parent.';
+'Which job waits for which: changed only when the parent is replaced, deleted with the child. What is settled is
+not noted here: it is told by the state of the parent.';
 comment on column pgbaton.job_edge.child_id is 'The job that waits.';
 comment on column pgbaton.job_edge.parent_id is 'The job that it waits for.';
 comment on column pgbaton.job_edge.day is 'UTC day of the child.';
@@ -31,7 +31,7 @@ create table pgbaton.job_wait (
     edges integer not null,
     on_failed text not null,
     constraint job_wait_pkey primary key (child_id, level, no),
-    constraint job_wait_on_failed_check check (on_failed in ('wait', 'cancel', 'run'))
+    constraint job_wait_on_failed_check check (on_failed in ('wait', 'cancel', 'run', 'supersede'))
 );
 comment on table pgbaton.job_wait is
 'What is left of a job''s wait: its edges in groups of 16, those groups in groups of 16, and so on to one. A row goes
@@ -49,7 +49,7 @@ comment on column pgbaton.job_wait.no is 'Number of the group in its level: ordi
 comment on column pgbaton.job_wait.ordinal is 'The edge that is watched: those of the group behind it are settled.';
 comment on column pgbaton.job_wait.edges is 'How many edges the child has.';
 comment on column pgbaton.job_wait.on_failed is 'What a parent that does not complete does to the child: wait, cancel
-or run.';
+or run. supersede is run for a job that waits for claimed jobs which it could not replace.';
 
 -- Who waits for a job that ended otherwise than completed; what may not be erased.
 create index job_edge_parent_id_idx on pgbaton.job_edge (parent_id);
@@ -69,7 +69,8 @@ create type pgbaton.job_dependency as (
 );
 comment on type pgbaton.job_dependency is
 'job_id waits for waits_for, or did. queue, state and resolution are those of the other job than the one that was asked
-about; on_failed is null once job_id waits no more; is_settled: it does not wait for that job any more.';
+about; on_failed is null once job_id waits no more, and supersede if it waits for a claimed job that it could not
+replace; is_settled: it does not wait for that job any more.';
 
 create type pgbaton.blocked_job as (
     queue text,

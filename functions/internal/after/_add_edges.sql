@@ -27,10 +27,14 @@ begin
             v_child.queue_id,
             g.level, g.no, case when g.level = 0 then g.last end, v_edges, _add_edges.on_failed
         from pgbaton._groups_of(v_edges) as g
-        returning queue_id, parent_id
+        returning parent_id
     )
-    select array_agg(a.queue_id), array_agg(a.parent_id) into v_queue_ids, v_parent_ids
-    from added as a
+    select array_agg(v_child.queue_id), array_agg(a.parent_id) into v_queue_ids, v_parent_ids
+    from (
+        select n.parent_id from added as n
+        union
+        select unnest(pgbaton._unsuccessful_parents(parent_ids)) where v_edges > 1
+    ) as a
     -- Of what this very call enqueued nobody else knows yet.
     where a.parent_id is not null and a.parent_id <> all (own_ids);
     -- Whether they have ended, or are ending now in a transaction that cannot see this one, is told by the next claim.

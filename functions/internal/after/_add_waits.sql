@@ -43,7 +43,13 @@ begin
         returning parent_id
     )
     select array_agg(_add_waits.queue_id), array_agg(p.parent_id) into v_queue_ids, v_parent_ids
-    from (select distinct a.parent_id from added as a where a.parent_id is not null) as p;
+    from (
+        select a.parent_id from added as a where a.parent_id is not null
+        union
+        select unnest(pgbaton._unsuccessful_parents(
+            array(select distinct unnest(w.after) from waiting as w where w.edges > 1)
+        ))
+    ) as p;
     -- The next claim looks whether they have ended.
     perform pgbaton._leave_parents(v_queue_ids, v_parent_ids);
 end;

@@ -22,6 +22,9 @@ begin
             job_ids => array(select unnest(v_job_ids) except select unnest(pgbaton._awaited(v_job_ids)))
         );
     end if;
+    if action in ('retry', 'requeue') then
+        v_job_ids := pgbaton._without_superseded(v_job_ids, is_in_place => action = 'retry');
+    end if;
     if action = 'retry' then
         for v_queue in
             select q.name, array_agg(s.lo) as job_ids

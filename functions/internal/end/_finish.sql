@@ -37,6 +37,15 @@ begin
     if pg_sequence_last_value('pgbaton.edge_seq') is not null then  -- there are edges, or limits
         perform pgbaton._free_places(spans, wakes);
         perform pgbaton._tell_children(spans, state = 'completed');
+        if state <> 'completed' then
+            -- No later event would remove the rows of a blocked job, and health() reads them.
+            delete from pgbaton.job_wait as w where (w.child_id, w.level, w.no) in (
+                select n.child_id, n.level, n.no from pgbaton.job_wait as n
+                where n.child_id = any (array(select s.lo from unnest(spans) as s where s.run_at = 'infinity'))
+                    and (n.blocked_at is not null) is true
+                for update skip locked
+            );
+        end if;
     end if;
 end;
 $$;

@@ -5,6 +5,7 @@ as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_group record;
+    v_spans pgbaton.span[];
 begin
     for v_group in
         select w.run_at, array_agg(distinct w.child_id) as child_ids
@@ -15,9 +16,11 @@ begin
         ) as w
         group by w.run_at
     loop
-        perform pgbaton._reschedule(
-            pgbaton._carve(v_group.child_ids, array['pending', 'waiting']::pgbaton.job_state[]), v_group.run_at
-        );
+        v_spans := pgbaton._carve(v_group.child_ids, array['pending', 'waiting']::pgbaton.job_state[]);
+        perform pgbaton._reschedule(v_spans, v_group.run_at);
+        -- These have yet to queue for their key, which would otherwise take another claim.
+        perform pgbaton._make_due(v_now, v_now, 1, only_lo => s.lo) from unnest(v_spans) as s
+        where s.policy in ('singleton', 'stately') and v_group.run_at = v_now;
     end loop;
     delete from pgbaton.job_wait as w where w.child_id = any (_let_go.child_ids);
 end;

@@ -20,6 +20,9 @@ begin
     loop
         v_verdict := pgbaton._edge_verdict(v_edge.parent_id, v_wait.on_failed);
         exit when v_verdict <> 'settled';
+        if v_wait.on_failed = 'supersede' and not pgbaton._mark_superseded(v_edge.parent_id, child_id) then
+            return 'busy';
+        end if;
     end loop;
     if v_verdict = 'settled' then
         return pgbaton._settle_wait(v_wait);
@@ -42,6 +45,6 @@ begin
 end;
 $$;
 comment on function pgbaton._settle_group(bigint, integer) is
-'Looks which edge of a group is the next to be watched. Returns open or blocked for one that is not settled, cancel,
-free when the child waits for nothing any more (the caller lets it go), left when it waits for other groups, or busy
-when somebody else is at it.';
+'Looks which edge of a group is the next to be watched. Returns open, replaced or blocked for one that is not
+settled, cancel, free when the child waits for nothing any more (the caller lets it go), left when it waits for other
+groups, or busy when another transaction has locked it.';

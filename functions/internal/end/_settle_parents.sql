@@ -6,6 +6,8 @@ declare
     v_parent record;
     v_left integer := 200;
     v_wait pgbaton.job_wait;
+    v_outcome text;
+    v_replacement_id bigint;
     v_verdict text;
     v_free bigint[] := '{}';
     v_doomed bigint[] := '{}';
@@ -24,9 +26,12 @@ begin
         if not v_again then
             -- First, so that what ends meanwhile is seen below.
             v_again := not pgbaton._is_at_rest(v_parent.parent_id);
-            for v_wait in select g.* from pgbaton._groups_to_settle(v_parent.parent_id, v_left) as g loop
+            v_outcome := pgbaton._edge_verdict(v_parent.parent_id, 'wait');
+            v_replacement_id := case when v_outcome = 'replaced' then pgbaton._replacement_of(v_parent.parent_id) end;
+            for v_wait in select g.* from pgbaton._groups_of_parent(v_parent.parent_id, v_outcome, v_left) as g loop
                 v_left := v_left - 1;
                 v_verdict := case
+                    when v_outcome = 'replaced' then pgbaton._move_edge(v_wait, v_parent.parent_id, v_replacement_id)
                     when v_wait.parent_id = v_parent.parent_id then pgbaton._settle_group(v_wait.child_id, v_wait.no)
                     else pgbaton._block_group(v_wait)
                 end;

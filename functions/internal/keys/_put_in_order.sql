@@ -2,6 +2,9 @@ create or replace function pgbaton._put_in_order(queue pgbaton.queue)
 returns void
 language plpgsql volatile
 as $$
+declare
+    v_times timestamptz[];
+    v_days date[];
 begin
     perform pgbaton._lock_spans_of(queue.id);
     -- All that it has: also those without a key are looked for in span from now on.
@@ -11,7 +14,20 @@ begin
         delete from pgbaton.leased_span as s where s.queue_id = queue.id returning s.*
     )
     insert into pgbaton.span select c.* from claimable as c union all select l.* from leased as l;
-    with ranked as (
+    select array_agg(distinct j.waits_since), array_agg(distinct pgbaton._day(j.waits_since)) into v_times, v_days
+    from only pgbaton.span as w
+    cross join lateral (select n.waits_since from pgbaton.job as n where n.id = w.lo and n.day = w.day offset 0) as j
+    where w.queue_id = queue.id and w.singleton_key is not null and j.waits_since is not null;
+    -- Jobs of one call have the same time, and their ids decide: a replacement counts under that of the original.
+    with originals as materialized (
+        select pgbaton._replacement_of(h.lo) as job_id, h.lo as id
+        from pgbaton.job_history as h
+        cross join lateral (
+            select n.created_at, n.waits_since from pgbaton.job as n where n.id = h.lo and n.day = h.day offset 0
+        ) as o
+        where v_times is not null and h.day = any (v_days) and h.queue_id = queue.id and h.resolution = 'replaced'
+            and o.waits_since is null and (o.created_at in (select unnest(v_times))) is true
+    ), ranked as (
         select
             s.lo, s.ticket, s.singleton_key, s.is_passed_over,
             row_number() over (partition by s.singleton_key order by s.is_passed_over, s.ticket) as place
@@ -24,9 +40,11 @@ begin
                 select w.lo, w.singleton_key, w.state
                 from only pgbaton.span as w
                 inner join pgbaton.job as j on j.id = w.lo and j.day = w.day
+                left join (select n.job_id, min(n.id) as id from originals as n group by 1) as o on o.job_id = w.lo
                 where w.queue_id = queue.id and w.singleton_key is not null
                 -- Who runs holds the key; then the order of enqueue.
-                order by w.state not in ('active', 'cancelling'), coalesce(j.waits_since, j.created_at), w.lo
+                order by
+                    w.state not in ('active', 'cancelling'), coalesce(j.waits_since, j.created_at), coalesce(o.id, w.lo)
                 offset 0
             ) as i
             offset 0

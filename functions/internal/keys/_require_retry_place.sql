@@ -6,9 +6,7 @@ declare
     v_other bigint;
 begin
     perform pgbaton._lock_keys(span.queue_id, array[span.singleton_key]);
-    select s.lo into v_other from only pgbaton.span as s
-    where s.queue_id = span.queue_id and s.singleton_key = span.singleton_key
-        and s.slot = case when span.policy = 'exclusive' then 0 else -2 end;
+    v_other := pgbaton._retry_obstacle(span);
     if v_other is not null then
         raise exception using
             errcode = 'PB006',

@@ -1,6 +1,6 @@
 create or replace function pgbaton._why_waiting(job pgbaton.job_info, queue pgbaton.queue)
 returns text
-language plpgsql stable
+language plpgsql volatile
 as $$
 declare
     v_holder constant pgbaton.span := pgbaton._holder(queue.id, job.singleton_key);
@@ -33,10 +33,7 @@ begin
             when v_since is not null then format(' since %s', v_since)
             else ''
         end,
-        case when v_holder.state = 'failed' then format(
-            ' Call pgbaton.retry_job(%L, %s) or pgbaton.skip_job(%L, %s).',
-            queue.name, v_holder.lo, queue.name, v_holder.lo
-        ) else '' end
+        case when v_holder.state = 'failed' then ' ' || pgbaton._why_failed(v_holder, queue.name) end
     );
 end;
 $$;

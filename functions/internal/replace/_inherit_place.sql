@@ -35,6 +35,11 @@ begin
     v_span.day := pgbaton._day(v_now);
     v_span.lane_id := request.lane_id;
     v_span.singleton_key := coalesce(request.singleton_key, case when place.policy is not null then '' end);
+    if request.after is not null then
+        perform pgbaton._reschedule(array[v_span], 'infinity');
+        perform pgbaton._add_edges(job_id, request.after, 'supersede', v_at);
+        return;
+    end if;
     perform pgbaton._reschedule(array[v_span], v_at);
     if v_at <= v_now and not place.ready and place.state = 'pending' and place.policy in ('singleton', 'stately') then
         perform pgbaton._make_due(v_at, v_at, 1, only_lo => job_id);  -- into the line of its key
@@ -47,4 +52,5 @@ end;
 $$;
 comment on function pgbaton._inherit_place(pgbaton.span, bigint, pgbaton.enqueue_request) is
 'Adds a job in the place of one that was taken out and never claimed, which ends. It runs at its own time, else at that
-of the place; debounced: so long after now, but not later than max_wait after the first one of the place.';
+of the place; debounced: so long after now, but not later than max_wait after the first one of the place.
+request.after: its _predecessors, which it waits for.';

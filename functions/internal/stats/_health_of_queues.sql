@@ -7,7 +7,6 @@ declare
     v_swept timestamptz;
     v_failing record;
     v_clock record;
-    v_failed record;
     v_overdue bigint;
     v_broken record;
     -- Asked of each index: dead letters may be all there is in the table, and many.
@@ -98,27 +97,6 @@ begin
     return next;
 
     return query select * from pgbaton._health_of_storage(at);
-
-    select count(*) as jobs, count(*) filter (where s.held_key is not null) as keys into v_failed
-    from pgbaton.queue as q
-    cross join lateral (
-        select n.held_key from only pgbaton.span as n
-        where n.queue_id = q.id and n.state = 'failed' and not n.ready and n.run_at is null
-        limit 10000
-    ) as s
-    where _health_of_queues.queue_ids is null or q.id = any (_health_of_queues.queue_ids);
-    check_name := 'failed jobs';
-    is_warn := v_failed.jobs > 0;
-    is_bad := v_failed.keys > 0;
-    detail := case
-        when v_failed.jobs = 0 then 'No job has failed.'
-        else format(
-            'Failed jobs: %s. Keys that they hold up: %s. (Of a queue, 10000 are counted.) pgbaton.blocked_keys() and '
-            'list_dead_jobs() show them; retry_job(), skip_job() and purge_dead_jobs() clear them.',
-            v_failed.jobs, v_failed.keys
-        )
-    end;
-    return next;
 
     select count(*) as jobs, max(a.at) as last_at,
         (array_agg(a.job_id order by a.at desc))[1:5] as job_ids

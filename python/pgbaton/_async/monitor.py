@@ -2,26 +2,22 @@
 
 from __future__ import annotations
 
-from asyncio import sleep
 from collections.abc import Iterable
 from datetime import timedelta
-from time import monotonic
 
 from pgbaton._arguments import (
     Interval,
     JobSearch,
     Json,
     boolean,
-    check_duration,
     integer,
     integers,
     interval,
     job_filter,
-    several_ids,
     text,
     texts,
 )
-from pgbaton._async.caller import Caller
+from pgbaton._async.outcomes import OutcomeCalls
 from pgbaton._calls import as_it_is
 from pgbaton.models import (
     FifoStat,
@@ -41,7 +37,7 @@ from pgbaton.models import (
 )
 
 
-class MonitorCalls(Caller):
+class MonitorCalls(OutcomeCalls):
     """Role pgbaton_monitor."""
 
     async def job_outcomes(self, job_ids: Iterable[int]) -> list[JobOutcome]:
@@ -104,27 +100,7 @@ class MonitorCalls(Caller):
             psycopg.errors.NullValueNotAllowed: a None among them.
             ValueError: max_wait is negative, or more than a day.
         """
-        given = list(several_ids(job_ids))
-        integers(given)  # raises what is wrong with them
-        check_duration(max_wait)
-        wanted = list(dict.fromkeys(given))
-        wait = timedelta(seconds=30) if max_wait is None else max_wait
-        if not timedelta() <= wait <= timedelta(days=1):
-            raise ValueError(f"max_wait is {wait}: wait for a day at most, and again")
-        until = monotonic() + wait.total_seconds()
-        pause = 0.01
-        while True:
-            ended = await self._rows(
-                JobOutcome,
-                "wait_for_outcomes",
-                {"job_ids": integers(wanted)},
-                max_wait=interval(timedelta()),
-            )
-            left = until - monotonic()
-            if len(ended) == len(wanted) or left <= 0:
-                return ended
-            await sleep(min(pause, left))
-            pause = min(pause * 1.5, 0.5)
+        return await self._poll_outcomes("wait_for_outcomes", job_ids, max_wait)
 
     async def get_job(self, job_id: int) -> JobInfo:
         """All that is known of a job, live or ended.

@@ -25,13 +25,13 @@ from pgbaton._arguments import (
     text,
     texts,
 )
-from pgbaton._async.caller import Caller
+from pgbaton._async.outcomes import OutcomeCalls
 from pgbaton._calls import as_it_is
 from pgbaton._tracing import outgoing, outgoing_jobs
-from pgbaton.models import EnqueueOutcome, SubscriptionInfo
+from pgbaton.models import EnqueueOutcome, JobOutcome, SubscriptionInfo
 
 
-class ProducerCalls(Caller):
+class ProducerCalls(OutcomeCalls):
     """Role pgbaton_producer."""
 
     async def enqueue_job(
@@ -335,6 +335,44 @@ class ProducerCalls(Caller):
             as_it_is, "job_id_of", {"queue": text(queue), "dedup_id": text(dedup_id)}
         )
         return answer
+
+    async def result_header(self, token: str) -> dict[str, str]:
+        """The header that lets the holder of a token call wait_for_results for a job.
+
+        Args:
+            token (str): a secret of at least 16 characters, such as a random UUID.
+
+        Returns:
+            dict[str, str]: pass it as the `headers` of the job, or merge it with them.
+
+        Raises:
+            psycopg.errors.InvalidParameterValue: the token is too short.
+        """
+        answer: dict[str, str] = await self._value(
+            as_it_is, "result_header", {"token": text(token)}
+        )
+        return answer
+
+    async def wait_for_results(
+        self, job_ids: Iterable[int], token: str, max_wait: timedelta | None = None
+    ) -> list[JobOutcome]:
+        """As wait_for_outcomes, for jobs that were enqueued with the result_header of a token.
+
+        Args:
+            job_ids (Iterable[int]): which. Commit their enqueue first.
+            token (str): the secret.
+            max_wait (timedelta): up to a day; default 30 seconds.
+
+        Returns:
+            list[JobOutcome]: without the jobs that have not finished in time. The state is None
+                for a job with another token, as for one that does not exist. A replaced job has
+                the outcome of its replacement if that has the same token.
+
+        Raises:
+            psycopg.errors.InvalidParameterValue: the token is too short.
+            ValueError: max_wait is negative, or more than a day.
+        """
+        return await self._poll_outcomes("wait_for_results", job_ids, max_wait, token=text(token))
 
     async def two_phase_backoff(
         self,

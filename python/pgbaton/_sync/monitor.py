@@ -5,24 +5,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import timedelta
-from time import monotonic, sleep
 
 from pgbaton._arguments import (
     Interval,
     JobSearch,
     Json,
     boolean,
-    check_duration,
     integer,
     integers,
     interval,
     job_filter,
-    several_ids,
     text,
     texts,
 )
 from pgbaton._calls import as_it_is
-from pgbaton._sync.caller import Caller
+from pgbaton._sync.outcomes import OutcomeCalls
 from pgbaton.models import (
     FifoStat,
     FoundJobs,
@@ -41,7 +38,7 @@ from pgbaton.models import (
 )
 
 
-class MonitorCalls(Caller):
+class MonitorCalls(OutcomeCalls):
     """Role pgbaton_monitor."""
 
     def job_outcomes(self, job_ids: Iterable[int]) -> list[JobOutcome]:
@@ -102,27 +99,7 @@ class MonitorCalls(Caller):
             psycopg.errors.NullValueNotAllowed: a None among them.
             ValueError: max_wait is negative, or more than a day.
         """
-        given = list(several_ids(job_ids))
-        integers(given)  # raises what is wrong with them
-        check_duration(max_wait)
-        wanted = list(dict.fromkeys(given))
-        wait = timedelta(seconds=30) if max_wait is None else max_wait
-        if not timedelta() <= wait <= timedelta(days=1):
-            raise ValueError(f"max_wait is {wait}: wait for a day at most, and again")
-        until = monotonic() + wait.total_seconds()
-        pause = 0.01
-        while True:
-            ended = self._rows(
-                JobOutcome,
-                "wait_for_outcomes",
-                {"job_ids": integers(wanted)},
-                max_wait=interval(timedelta()),
-            )
-            left = until - monotonic()
-            if len(ended) == len(wanted) or left <= 0:
-                return ended
-            sleep(min(pause, left))
-            pause = min(pause * 1.5, 0.5)
+        return self._poll_outcomes("wait_for_outcomes", job_ids, max_wait)
 
     def get_job(self, job_id: int) -> JobInfo:
         """All that is known of a job, live or ended.

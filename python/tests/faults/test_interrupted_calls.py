@@ -15,7 +15,7 @@ from whole_contract import Connection, Execute, call_everything, each_call, ever
 from pgbaton import Client
 
 # They look at no table.
-LOCK_FREE = {"two_phase_backoff", "version"}
+LOCK_FREE = {"result_header", "two_phase_backoff", "version"}
 # Volatile, since they look again in a new snapshot; they write nothing. The contract's call of
 # act_on_jobs is a dry run.
 LOOK_TWICE = {
@@ -25,6 +25,7 @@ LOOK_TWICE = {
     "job_totals",
     "repair_sequences",
     "wait_for_outcomes",
+    "wait_for_results",
     "why_not_running",
 }
 LONG_ENOUGH = {"lock_timeout": "1ms", "statement_timeout": "20ms"}

@@ -81,16 +81,13 @@ FAULTS = [
     Fault(
         "a skipped parent does not count as one that has completed",
         "_edge_verdict",
-        (("(h.state = 'completed' or h.resolution = 'skipped')", "h.state = 'completed'"),),
+        ((" or v_end.resolution = 'skipped'", ""),),
         "a_skipped_parent_lets_its_child_run",
     ),
     Fault(
         "a job that waits for a failed one runs",
         "_edge_verdict",
-        (
-            ("case on_failed when 'run' then", "case when on_failed <> 'cancel' then"),
-            ("when 'cancel' then", "when on_failed = 'cancel' then"),
-        ),
+        (("when 'wait' then 'blocked'", "when 'wait' then 'settled'"),),
         "machine",
     ),
     Fault(

@@ -432,6 +432,7 @@ LEFT_OUT = {
     "get_job": "reads",
     "job_attempts": "reads",
     "wait_for_outcomes": "reads",
+    "wait_for_results": "reads",
     "why_not_running": "reads",
 }
 

@@ -410,6 +410,8 @@ GROWS = {
 # Not called here: what reads or writes nothing that grows, or is called above under another name.
 NOT_COUNTED = {
     "two_phase_backoff": "computes",
+    "result_header": "computes",
+    "wait_for_results": "reads what job_outcomes reads",
     "subscribe": "a setting",
     "unsubscribe": "a setting",
     "unregister_worker": "once in the life of a worker",

@@ -77,7 +77,8 @@ FUNCTIONS = {
     ),
     "granted_queues": Call("select * from pgbaton.granted_queues('work')"),
     "health": Call(
-        "select * from pgbaton.health()", f"select least(20000, ({DEAD})) + ({LEASED}) + ({LANES})"
+        "select * from pgbaton.health()",
+        f"select least(20000, ({DEAD})) + ({LEASED}) + ({LANES}) + least(1000, count(*)) from pgbaton.job_wait",
     ),
     "job_totals": reads(
         "select * from pgbaton.job_totals(max_age => '0')",
@@ -137,7 +138,10 @@ FUNCTIONS = {
     "blocked_jobs": Call("select * from pgbaton.blocked_jobs()"),
     "stop_waiting": Call("select * from pgbaton.stop_waiting('s', <held>)"),
     "skip_job": Call("select * from pgbaton.skip_job('f', <blocked>)"),
-    "why_not_running": Call("select * from pgbaton.why_not_running(<waiting>)"),
+    "why_not_running": reads(
+        "select * from pgbaton.why_not_running(<waiting>)",
+        "select least(10000, count(*)) / 10 from pgbaton.span where state = 'waiting'",
+    ),
     # producer
     "enqueue_batch": Call(
         "select * from pgbaton.enqueue_batch('f', '{1,2}', array['hot', <blocked_key>])"
@@ -146,6 +150,10 @@ FUNCTIONS = {
     "enqueue_job": Call("select * from pgbaton.enqueue_job('s', dedup_id => 'new')", LANES),
     "enqueue_jobs": Call(
         "select * from pgbaton.enqueue_jobs('limited', '[{\"singleton_key\": \"1\"}]')"
+    ),
+    "result_header": Call("select pgbaton.result_header(repeat('t', 16))"),
+    "wait_for_results": Call(
+        "select * from pgbaton.wait_for_results(array[<dead>, <done>], repeat('t', 16), '0')"
     ),
     "job_id_of": Call("select * from pgbaton.job_id_of('limited', <limited>)"),
     "list_subscriptions": Call("select * from pgbaton.list_subscriptions()"),

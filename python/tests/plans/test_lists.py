@@ -29,6 +29,7 @@ ENDED = {
     "list_jobs": "select pgbaton.list_jobs(%(ids)s)",
     "job_outcomes": "select pgbaton.job_outcomes(%(ids)s)",
     "wait_for_outcomes": "select pgbaton.wait_for_outcomes(%(ids)s, '0')",
+    "wait_for_results": "select pgbaton.wait_for_results(%(ids)s, repeat('t', 16), '0')",
 }
 CALLS = {**CLAIMED, **WAITING, **ENDED}
 TAKE_LISTS = """

@@ -141,6 +141,8 @@ PRODUCING: dict[str, Callable[[Stranger], None]] = {
     "subscribe": simply("select pgbaton.subscribe('q', 'of.' || %(n)s || %(labels)s)"),
     "unsubscribe": simply("select pgbaton.unsubscribe('q', 'of.' || %(n)s || %(labels)s)"),
     "job_id_of": simply("select pgbaton.job_id_of('q', 'none')"),
+    "result_header": simply("select pgbaton.result_header(repeat('t', 16))"),
+    "wait_for_results": simply("select from pgbaton.wait_for_results('{1}', repeat('t', 16), '0')"),
     "list_subscriptions": simply("select from pgbaton.list_subscriptions()"),
     "two_phase_backoff": simply("select pgbaton.two_phase_backoff()"),
     "enqueue_inbox": simply(

@@ -1,0 +1,33 @@
+create or replace function pgbaton._predecessors(
+    queue pgbaton.queue, singleton_key text, known_id bigint, taken pgbaton.span[]
+)
+returns bigint[]
+language plpgsql volatile
+as $$
+begin
+    return (
+        select array_agg(c.id order by c.id)
+        from (
+            select known_id as id where known_id is not null
+            union
+            select s.lo from only pgbaton.span as s
+            where queue.policy = 'stately' and s.queue_id = queue.id
+                and s.singleton_key = coalesce(_predecessors.singleton_key, '') and s.slot in (-2, 0)
+            union
+            -- The predecessors of an earlier successor that never ran.
+            select e.parent_id
+            from (select known_id as id union select t.lo from unnest(taken) as t) as i
+            cross join lateral (
+                select n.on_failed from pgbaton.job_wait as n where n.child_id = i.id limit 1
+            ) as w
+            cross join lateral (select n.parent_id from pgbaton.job_edge as n where n.child_id = i.id offset 0) as e
+            where w.on_failed = 'supersede'
+            offset 0
+        ) as c
+        where (pgbaton._live_span(c.id)).lo is not null
+    );
+end;
+$$;
+comment on function pgbaton._predecessors(pgbaton.queue, text, bigint, pgbaton.span[]) is
+'The live jobs that a new job supersedes but cannot replace, because they were claimed: that of its dedup id and, in a
+stately queue, those of its key. Null if there are none. taken: the jobs that it replaces, already taken out.';

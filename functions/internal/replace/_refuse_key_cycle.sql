@@ -1,0 +1,22 @@
+create or replace function pgbaton._refuse_key_cycle(job_id bigint, replaced_id bigint)
+returns void
+language plpgsql volatile
+as $$
+begin
+    if pg_sequence_last_value('pgbaton.edge_seq') is not null and exists (
+        with recursive upstream as (
+            select job_id as id, false as is_blocker
+            union
+            select b.blocker_id, true from upstream as u cross join lateral pgbaton._blockers_of(u.id) as b
+        )
+        select from upstream as u where u.is_blocker and u.id = job_id
+    ) then
+        raise exception using
+            errcode = 'PB006',
+            message = format('the replacement of job %s would queue behind a job that depends on it', replaced_id),
+            hint = 'That is a dependency cycle. Keep the singleton_key of the job, or cancel its dependents first.';
+    end if;
+end;
+$$;
+comment on function pgbaton._refuse_key_cycle(bigint, bigint) is
+'Raises PB006 if a replacement that was added at the end of another FIFO key now waits for one of its own descendants.';

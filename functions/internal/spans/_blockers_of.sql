@@ -1,0 +1,43 @@
+create or replace function pgbaton._blockers_of(job_id bigint)
+returns table (blocker_id bigint, is_parent boolean)
+language plpgsql volatile
+as $$
+declare
+    v_span constant pgbaton.span := pgbaton._live_span(job_id);
+begin
+    if v_span.run_at = 'infinity' then
+        return query
+        select case when v.verdict = 'replaced' then pgbaton._replacement_of(e.parent_id) else e.parent_id end, true
+        from pgbaton.job_wait as w
+        cross join lateral (
+            select n.parent_id, n.ordinal from pgbaton.job_edge as n
+            where n.child_id = w.child_id and n.ordinal between w.no * 16 and w.ordinal
+            offset 0
+        ) as e
+        cross join lateral (select pgbaton._edge_verdict(e.parent_id, w.on_failed) as verdict offset 0) as v
+        where w.child_id = _blockers_of.job_id and w.level = 0 and v.verdict <> 'settled'
+        order by e.ordinal;
+    end if;
+    if v_span.state = 'waiting' then
+        return query
+        select s.lo, false from only pgbaton.span as s
+        where s.queue_id = v_span.queue_id and s.singleton_key = v_span.singleton_key
+            and s.slot is not null and s.held_key is not null;
+        -- The nearest one is enough: its own blockers include the one before it.
+        return query
+        select a.lo, false
+        from (
+            select s.lo, s.run_at from only pgbaton.span as s
+            where s.queue_id = v_span.queue_id and s.singleton_key = v_span.singleton_key and s.state = 'waiting'
+                and s.key_position < v_span.key_position
+            order by s.queue_id desc, s.singleton_key desc, s.key_position desc
+            limit case when pg_sequence_last_value('pgbaton.edge_seq') is null then 0 else 10000 end
+        ) as a
+        where a.run_at = 'infinity'
+        limit 1;
+    end if;
+end;
+$$;
+comment on function pgbaton._blockers_of(bigint) is
+'The jobs that must finish before a job can run: its unsettled parents, the holder of its key, and the nearest job
+ahead of it in its key that has dependencies of its own, within 10,000 spans.';

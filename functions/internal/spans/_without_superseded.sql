@@ -1,0 +1,18 @@
+create or replace function pgbaton._without_superseded(job_ids bigint[], is_in_place boolean)
+returns bigint[]
+language plpgsql volatile
+as $$
+begin
+    if pg_sequence_last_value('pgbaton.edge_seq') is null then
+        return job_ids;
+    end if;
+    return array(
+        select i.id from unnest(job_ids) with ordinality as i (id, ordinal)
+        cross join lateral (select n from only pgbaton.span as n where n.lo = i.id offset 0) as s (span)
+        where pgbaton._superseded_by(s.span, is_in_place) is null
+        order by i.ordinal
+    );
+end;
+$$;
+comment on function pgbaton._without_superseded(bigint[], boolean) is
+'Those of the locked dead letters that are not _superseded_by another job, in the given order.';

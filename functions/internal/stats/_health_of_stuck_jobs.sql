@@ -1,0 +1,67 @@
+create or replace function pgbaton._health_of_stuck_jobs(queue_ids integer[])
+returns table (check_name text, is_warn boolean, is_bad boolean, detail text)
+language plpgsql volatile
+as $$
+declare
+    v_stuck record;
+begin
+    select
+        count(*) filter (where s.cause = 'failed') as failed,
+        count(*) filter (where s.cause = 'failed' and s.holds_key) as failed_keys,
+        array_agg(distinct s.job_id::text) filter (where s.cause = 'blocked') as blocked,
+        array_agg(s.job_id::text) filter (where s.cause = 'cycle') as cycles,
+        count(distinct s.job_id) filter (where s.cause in ('blocked', 'cycle') and s.holds_key) as blocked_keys,
+        array_agg(s.queue_id) filter (where s.cause = 'paused queue') as paused_queues,
+        array_agg(s.queue_id) filter (where s.cause = 'paused key') as paused_keys
+    into v_stuck
+    from pgbaton._stuck_jobs(queue_ids) as s;
+
+    check_name := 'failed jobs';
+    is_warn := v_stuck.failed > 0;
+    is_bad := v_stuck.failed_keys > 0;
+    detail := case
+        when not is_warn then 'No job has failed.'
+        else format(
+            'Failed jobs: %s. Keys that they hold up: %s. (Of a queue, 10000 are counted.) pgbaton.blocked_keys() and '
+            'list_dead_jobs() show them; retry_job(), skip_job() and purge_dead_jobs() clear them.',
+            v_stuck.failed, v_stuck.failed_keys
+        )
+    end;
+    return next;
+
+    check_name := 'blocked jobs';
+    is_warn := v_stuck.blocked is not null or v_stuck.cycles is not null;
+    is_bad := v_stuck.blocked_keys > 0;
+    detail := case
+        when not is_warn then 'No job is blocked by a dependency.'
+        else concat(
+            'Jobs that wait for a job that failed or was cancelled: ' || pgbaton._first_five(v_stuck.blocked) || '. ',
+            'Jobs in a dependency cycle: ' || pgbaton._first_five(v_stuck.cycles) || '. ',
+            format('Keys that they block: %s. ', v_stuck.blocked_keys),
+            format(
+                'pgbaton.why_not_running(%s) names the call that frees the first.',
+                (v_stuck.blocked || v_stuck.cycles)[1]
+            )
+        )
+    end;
+    return next;
+
+    check_name := 'paused jobs';
+    is_warn := v_stuck.paused_queues is not null or v_stuck.paused_keys is not null;
+    is_bad := false;
+    select case when not is_warn then 'No job waits in a paused queue or key.' else concat_ws(
+        ' ',
+        'Paused queues with jobs: ' || pgbaton._first_five(
+            array_agg(format('"%s"', q.name) order by q.name) filter (where q.id = any (v_stuck.paused_queues))
+        ) || '. Call pgbaton.resume_queue() to run them.',
+        'Queues with jobs in paused keys: ' || pgbaton._first_five(
+            array_agg(format('"%s"', q.name) order by q.name) filter (where q.id = any (v_stuck.paused_keys))
+        ) || '. Call pgbaton.resume_key() to run them.'
+    ) end into detail
+    from pgbaton.queue as q
+    where q.id = any (v_stuck.paused_queues || v_stuck.paused_keys);
+    return next;
+end;
+$$;
+comment on function pgbaton._health_of_stuck_jobs(integer[]) is
+'The checks of health() that report _stuck_jobs; null is all queues.';
