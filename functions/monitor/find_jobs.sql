@@ -23,10 +23,12 @@ comment on function pgbaton.find_jobs(jsonb, integer, text, boolean) is
 Dead letters alone (states ["failed"]) come in the order in which they failed.
 filter: all of its keys must fit: ids; queue; states (any of them; failed are dead letters, given_up are jobs that had
 failed and that somebody gave up, or that expired); job_type; tags (all of them); singleton_key; worker_id (its last
-claim); error (part of the last message); payload (what the payload contains); created_after, created_before,
-ended_after, ended_before (instants; a dead letter ended when it failed).
+claim); error (part of the last message, ignoring case); cause (of the last message, see failure_causes); payload (what
+the payload contains); text (part of the key, type, last message or payload, ignoring case); holds_key (true or false);
+created_after, created_before, ended_after, ended_before (instants; a dead letter ended when it failed).
 
-One call looks at about 10,000 ranges of jobs at most, or at about 4,000 jobs when each must be read (for key, error,
-payload or time of enqueue). Then it returns what it has found so far. next_after: pass it as after to go on; null:
-there are no more.
+One call looks at about 10,000 ranges of jobs at most, or at about 4,000 jobs when each must be read (for error, cause,
+payload, text, holds_key or time of enqueue), or at 25,000 for a key. Then it returns what it has found so far. In a
+FIFO queue, a search for a key and states other than failed and the final ones uses an index. next_after: pass it as
+after to go on; null: there are no more.
 Raises PB001, 22007 or 22023.';

@@ -1,4 +1,4 @@
-create or replace function pgbaton.list_workers()
+create or replace function pgbaton.list_workers(queue text default null)
 returns setof pgbaton.worker_info
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
@@ -8,7 +8,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_allowed constant integer[] := pgbaton._allowed_queues('monitor');
+    v_allowed constant integer[] := pgbaton._queue_filter(queue, 'monitor');
+    v_is_restricted constant boolean := pgbaton._allowed_queues('monitor') is not null;
     v_sleepers_from constant bigint := pgbaton._sleepers_from();
 begin
     return query
@@ -42,11 +43,13 @@ begin
     ) as r
     left join asleep as s on s.worker_id = i.worker_id
     where v_allowed is null or r.jobs > 0 or w.queue_ids && v_allowed
+        or not v_is_restricted and s.asleep_at is not null
     order by i.worker_id;
 end;
 $$;
-comment on function pgbaton.list_workers() is
+comment on function pgbaton.list_workers(text) is
 'Workers that sent a heartbeat within the last day, sleep or hold jobs now, and how many they hold. A narrowed role
 gets those that hold jobs of its queues or are narrowed to them. A name comes once for each narrowing. asleep_at: since
 when the worker waits to be notified. silent_for: the time since its last heartbeat, by the clock of the server. Reads
-all leased jobs.';
+all leased jobs.
+queue: only workers that hold its jobs, are idle and wait for them, or are restricted to it. Raises PB001 or PB009.';

@@ -34,6 +34,7 @@ begin
     delete from pgbaton.schedule as s where s.queue_id = v_queue.id;
     delete from pgbaton.queue_grant as g where g.queue_id = v_queue.id;
     delete from pgbaton.job_count as c where c.queue_id = v_queue.id;
+    delete from pgbaton.queue_sample as s where s.queue_id = v_queue.id;
     delete from pgbaton.key_block as b where b.queue_id = v_queue.id;
     delete from pgbaton.permit as p where p.queue_id = v_queue.id;
     delete from pgbaton.key_start as k where k.queue_id = v_queue.id;

@@ -22,6 +22,7 @@ from (
     }'),
     ('monitor', '{
         get_job,job_outcomes,wait_for_outcomes,get_job_stats,queue_stats,fifo_stats,granted_queues,health,kv_get,kv_list,list_workers,live_stats,job_totals,
+        estimate_live_stats,get_key,busiest_keys,preview_payloads,sample_queues,queue_history,
         wake_ups,job_attempts,job_dependencies,find_jobs,list_jobs,ended_jobs,ended_jobs_offset,ended_jobs_ranges
     }'),
     ('operator', '{
@@ -30,6 +31,7 @@ from (
         blocked_keys,cancel_jobs,cleanup_expired_jobs,create_schedule,delete_dead_job,delete_job,delete_jobs,drop_schedule,
         get_blocked_keys,get_dead_job,kv_delete,list_dead_jobs,list_schedules,pause_schedule,purge_dead_jobs,
         change_priority,requeue_dead_job,reschedule_job,reset_fifo_key,reset_running_jobs,retry_job,retry_jobs,skip_job,
+        failure_causes,
         why_not_running,act_on_jobs,run_schedule,list_audit,list_paused_keys,
         repair_sequences,
         blocked_jobs,stop_waiting,find_blocked_keys,list_blocked_keys

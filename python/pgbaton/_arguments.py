@@ -94,7 +94,12 @@ class JobSearch(TypedDict, total=False):
     worker_id: str
     """Who claimed it last."""
     error: str
-    """Part of the last error."""
+    """Part of the last error, ignoring case."""
+    cause: str
+    """A cause from `failure_causes`, or any error message that has it."""
+    text: str
+    """Part of the key, type, last error or payload, ignoring case."""
+    holds_key: bool
     payload: Json
     """What the payload contains, as the operator @> of jsonb has it."""
     created_after: datetime
@@ -349,6 +354,9 @@ _IN_AN_OBJECT: Mapping[str, Any] = {
     "max_attempts": _number,
     "extra_attempts": _number,
     "retry_backoff": _switch,
+    "holds_key": _switch,
+    "cause": text,
+    "text": text,
     "queue": text,
     "job_type": text,
     "singleton_key": text,

@@ -23,6 +23,7 @@ __all__ = [
     "DeadJob",
     "EnqueueOutcome",
     "Exchange",
+    "FailureCause",
     "FifoStat",
     "FoundJobs",
     "HealthCheck",
@@ -35,12 +36,16 @@ __all__ = [
     "JobState",
     "JobStats",
     "JobTotal",
+    "KeyBacklog",
+    "KeyInfo",
     "KvEntry",
     "ListedJob",
     "LiveStat",
     "NextJobs",
     "OnExhausted",
     "PausedKeyInfo",
+    "PayloadPreview",
+    "QueueHistoryPoint",
     "QueueInfo",
     "QueueLimits",
     "QueuePolicy",
@@ -493,6 +498,71 @@ class ListedJob:
     worker_id: str | None
     error_message: str | None
     holds_key: bool
+
+
+@dataclass(frozen=True, slots=True)
+class PayloadPreview:
+    """The start of a job's payload."""
+
+    id: int
+    preview: str | None
+    """Up to 200 characters of JSON text; None for a large payload."""
+
+
+@dataclass(frozen=True, slots=True)
+class KeyInfo:
+    """The current state of a key."""
+
+    queue: str
+    singleton_key: str
+    policy: QueuePolicy
+    paused_at: datetime | None
+    holder_id: int | None
+    waiting_count: int
+    """A lower bound if it is 10,000 or more."""
+    waiting_ids: list[int]
+    """The first jobs behind the holder, in key order."""
+
+
+@dataclass(frozen=True, slots=True)
+class KeyBacklog:
+    """A key and the number of jobs that wait in it."""
+
+    singleton_key: str
+    waiting_count: int
+    """An estimate if it is 1,000 or more."""
+    holder_id: int | None
+    holder_state: JobState | None
+
+
+@dataclass(frozen=True, slots=True)
+class FailureCause:
+    """Dead letters whose errors differ only in ids and numbers."""
+
+    cause: str
+    jobs: int
+    blocked_keys: int
+    queues: list[str]
+    first_failed_at: datetime
+    last_failed_at: datetime
+    last_job_id: int
+    last_error: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class QueueHistoryPoint:
+    """One step of a queue's history. Rates are per second since the previous point."""
+
+    at: datetime
+    enqueue_rate: float | None
+    completion_rate: float | None
+    failure_rate: float | None
+    """Of failed attempts, including those that are retried."""
+    backlog: int
+    """Jobs that are ready, wait behind their key or wait for a retry."""
+    dead_letters: int
+    mean_wait_seconds: float | None
+    mean_run_seconds: float | None
 
 
 @dataclass(frozen=True, slots=True)

@@ -609,6 +609,11 @@ def let_go(client: Client) -> None:
     assert (paused.queue, paused.singleton_key) == ("moves", "a")
     assert client.list_paused_keys(max_rows=1) == [paused]
     assert client.list_paused_keys("moves", after_key=paused.singleton_key) == []
+    key = client.get_key("moves", "a", max_rows=1)
+    assert (key.holder_id, key.waiting_count, key.paused_at) == (first, 1, paused.paused_at)
+    assert [p.id for p in client.preview_payloads(key.waiting_ids)] == key.waiting_ids
+    [busiest] = client.busiest_keys("moves", max_rows=1)
+    assert (busiest.singleton_key, busiest.holder_state) == ("a", JobState.PENDING)
     [stat] = client.fifo_stats("moves")
     assert (stat.singleton_key, stat.queue_depth, stat.is_paused) == ("a", 2, True)
     assert (stat.current_job_id, stat.current_state) == (first, JobState.PENDING)
@@ -683,6 +688,12 @@ def look(client: Client) -> None:
     assert total.wait_seconds > 0
     assert (total.blocked_seconds, total.failed_attempts > 0) == (0, True)
     assert total.lease_losses == 0
+    assert client.estimate_live_stats("mail")[0].dlq == live.dlq
+    assert sum(cause.jobs for cause in client.failure_causes("mail", max_jobs=1000)) == live.dlq
+    client.sample_queues()
+    *_, point = client.queue_history("mail", period=timedelta(days=1), step="5 minutes")
+    assert point.dead_letters == live.dlq
+    assert client.list_workers("letters") == []
     assert isinstance(client.wake_ups(), int)
     workers = {worker.worker_id: worker for worker in client.list_workers()}
     assert (workers["worker"].capacity, workers["worker"].tags) == (4, ["x"])

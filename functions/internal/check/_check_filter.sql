@@ -31,6 +31,7 @@ begin
             select from jsonb_array_elements(e.value) as i (id) where i.id::text !~ '^[0-9]{1,18}$'
         )
         when e.key = 'extra_attempts' then e.value::text !~ '^([0-9]{1,6}|1000000)$'
+        when e.key = 'holds_key' then jsonb_typeof(e.value) <> 'boolean'
         else jsonb_typeof(e.value) <> 'string'
     end
     limit 1;
@@ -39,7 +40,7 @@ begin
             errcode = 'invalid_parameter_value',
             message = format('filter has %s as %s', filter -> v_wrong, v_wrong),
             hint = 'tags and states are lists of texts, ids of numbers, extra_attempts is a number from 0 on, payload '
-                'anything; the rest are texts.';
+                'anything, holds_key true or false; the rest are texts.';
     end if;
     select s.state into v_wrong from jsonb_array_elements_text(nullif(filter -> 'states', 'null')) as s (state)
     where s.state <> 'given_up' and s.state <> all (enum_range(null::pgbaton.job_state)::text[])

@@ -22,7 +22,8 @@ begin
     -- An empty list, or object, fits all jobs as no filter does.
     if not exists (
         select from jsonb_each(filter - 'extra_attempts') as e
-        where e.key not in ('tags', 'states', 'payload') or e.value not in ('[]', '{}')
+        where (e.key not in ('tags', 'states', 'payload') or e.value not in ('[]', '{}'))
+            and (e.key <> 'text' or e.value <> '""')
     ) then
         raise exception using
             errcode = 'invalid_parameter_value',

@@ -5,9 +5,9 @@ create or replace function pgbaton._find_jobs(
 language plpgsql stable
 as $$
 declare
-    v_kind constant text := pgbaton._search_kind(filter);
+    v_kind text := pgbaton._search_kind(filter);
     v_reads_each constant boolean := filter ?| array[
-        'singleton_key', 'error', 'payload', 'created_after', 'created_before'
+        'singleton_key', 'error', 'payload', 'created_after', 'created_before', 'cause', 'holds_key', 'text'
     ];
     v_lane_ids constant integer[] := pgbaton._lanes_that_fit(filter, queue_ids);
     v_bounds constant pgbaton.search_bounds := pgbaton._search_bounds(filter);
@@ -17,10 +17,27 @@ declare
     v_ranges pgbaton.job_range[];
     v_last pgbaton.job_range;
     v_looked_at bigint;
+    v_of_key record;
+    v_last_id bigint;
 begin
     job_ids := '{}';
     if v_lane_ids = '{}' then
         return;
+    end if;
+    if v_kind = 'all' and filter ? 'singleton_key' then
+        v_of_key := pgbaton._find_by_key(filter, queue_ids, case
+            when oldest_first then greatest(v_place.id, v_bounds.first_id - 1)
+            else least(v_place.id, v_bounds.last_id + 1)
+        end, oldest_first);
+        if v_of_key.job_ids is not null then
+            v_kind := 'ids';
+            filter := filter || jsonb_build_object('ids', v_of_key.job_ids);
+            v_most := cardinality(v_of_key.job_ids) + 1;
+            v_last_id := case
+                when (case when oldest_first then v_of_key.last_id >= v_bounds.last_id
+                    else v_of_key.last_id <= v_bounds.first_id end) is not true then v_of_key.last_id
+            end;
+        end if;
     end if;
     loop
         v_ranges := array(
@@ -36,7 +53,10 @@ begin
             next_after := pgbaton._place_text(v_kind, v_last.ended_at, job_ids[max_rows]);
             return;
         end if;
-        exit when cardinality(v_ranges) < v_most;
+        if cardinality(v_ranges) < v_most then
+            next_after := v_last_id;
+            return;
+        end if;
 
         v_last := v_ranges[v_most];
         v_place.at := v_last.ended_at;

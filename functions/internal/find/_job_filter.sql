@@ -5,7 +5,7 @@ as $$
 begin
     perform pgbaton._check_filter(filter, array[
         'ids', 'queue', 'states', 'job_type', 'tags', 'singleton_key', 'worker_id', 'error', 'payload', 'created_after',
-        'created_before', 'ended_after', 'ended_before', 'extra_attempts'
+        'created_before', 'ended_after', 'ended_before', 'extra_attempts', 'cause', 'holds_key', 'text'
     ]);
     -- A null is no condition, but as a payload.
     return coalesce((

@@ -12,6 +12,7 @@ from pgbaton import _foreign
 from pgbaton._arguments import argument, text
 from pgbaton._async.caller import AsyncPool, OwnConnection
 from pgbaton._async.connections import joined
+from pgbaton._async.insights import InsightCalls
 from pgbaton._async.monitor import MonitorCalls
 from pgbaton._async.operator import OperatorCalls
 from pgbaton._async.producer import ProducerCalls
@@ -34,6 +35,7 @@ class AsyncClient(
     WorkerCalls,
     OperatorCalls,
     MonitorCalls,
+    InsightCalls,
 ):
     """Calls pgbaton in one database.
 

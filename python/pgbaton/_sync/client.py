@@ -14,6 +14,7 @@ from pgbaton._codec import Encode
 from pgbaton._connecting import Dsn, is_dsn_function
 from pgbaton._sync.caller import OwnConnection, Pool
 from pgbaton._sync.connections import joined
+from pgbaton._sync.insights import InsightCalls
 from pgbaton._sync.monitor import MonitorCalls
 from pgbaton._sync.operator import OperatorCalls
 from pgbaton._sync.producer import ProducerCalls
@@ -32,6 +33,7 @@ class Client(
     WorkerCalls,
     OperatorCalls,
     MonitorCalls,
+    InsightCalls,
 ):
     """Calls pgbaton in one database.
 

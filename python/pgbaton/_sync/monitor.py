@@ -262,14 +262,22 @@ class MonitorCalls(OutcomeCalls):
         woken: int | None = self._value(as_it_is, "wake_ups", {})
         return woken
 
-    def list_workers(self) -> list[WorkerInfo]:
+    def list_workers(self, queue: str | None = None) -> list[WorkerInfo]:
         """Workers that sent a heartbeat within the last day, sleep or hold jobs now.
+
+        Args:
+            queue (str): only workers that hold its jobs, wait for them or are restricted to it;
+                default all.
 
         Returns:
             list[WorkerInfo]: by name; to a role that is narrowed, those that hold jobs of its
             queues.
+
+        Raises:
+            UnknownQueue: there is no such queue.
+            NotPermitted: the role may not monitor the queue.
         """
-        return self._rows(WorkerInfo, "list_workers", {})
+        return self._rows(WorkerInfo, "list_workers", {}, queue=text(queue))
 
     def fifo_stats(self, queue: str | None = None) -> list[FifoStat]:
         """Keys of FIFO queues: how many jobs each has, which holds it, and for how long.

@@ -12,6 +12,7 @@ from pgbaton.cli import (
     _dead,
     _enqueue,
     _jobs,
+    _keys,
     _metrics,
     _queues,
     _report,
@@ -46,6 +47,7 @@ COMMANDS: list[Callable[..., None]] = [
 GROUPS: dict[str, tuple[str, list[Callable[..., None]]]] = {
     "queue": ("Create and manage queues.", _queues.COMMANDS),
     "job": ("Inspect and repair jobs.", _jobs.COMMANDS),
+    "key": ("Inspect keys and their jobs.", _keys.COMMANDS),
     "dlq": ("Dead letters: jobs that have failed.", _dead.COMMANDS),
     "schedule": ("Jobs at the times of a cron expression.", _schedules.COMMANDS),
     "worker": ("Start and list workers.", _workers.COMMANDS),

@@ -49,6 +49,21 @@ def list_(
     print_rows(rows, columns, as_json, "no dead letters")
 
 
+def causes(
+    queue: MaybeQueue = None,
+    max_jobs: Annotated[
+        int, typer.Option(min=1, max=1_000_000, help="Group this many of the latest dead letters.")
+    ] = 100_000,
+    dsn: Dsn = "",
+    as_json: AsJson = False,
+) -> None:
+    """Group dead letters by cause; job retry and job skip take one as --cause."""
+    with client_of(dsn) as client:
+        rows = client.failure_causes(queue, max_jobs)
+    columns = ["jobs", "blocked_keys", "first_failed_at", "last_failed_at", "cause"]
+    print_rows(rows, columns, as_json, "no dead letters")
+
+
 def show(job: JobId, dsn: Dsn = "", as_json: AsJson = False) -> None:
     """One dead letter with its payload and error."""
     with client_of(dsn) as client:
@@ -99,4 +114,4 @@ def purge(
     print_done({"purged": count}, f"{count:,} purged", as_json)
 
 
-COMMANDS: list[Callable[..., Any]] = [list_, show, requeue, purge]
+COMMANDS: list[Callable[..., Any]] = [list_, causes, show, requeue, purge]

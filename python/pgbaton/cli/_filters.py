@@ -44,6 +44,15 @@ def _options(
     ] = None,
     worker: Annotated[str | None, typer.Option(help="Claimed last by this worker.")] = None,
     error: Annotated[str | None, typer.Option(help="Whose last error contains this.")] = None,
+    cause: Annotated[
+        str | None, typer.Option(help="Whose last error has this cause; see dlq causes.")
+    ] = None,
+    text: Annotated[
+        str | None, typer.Option(help="Whose key, type, last error or payload contains this.")
+    ] = None,
+    holds_key: Annotated[
+        bool, typer.Option("--holds-key", help="Only jobs that hold their key.")
+    ] = False,
     payload: Annotated[
         str | None,
         typer.Option(
@@ -68,6 +77,9 @@ def _options(
         "singleton_key": key,
         "worker_id": worker,
         "error": error,
+        "cause": cause,
+        "text": text,
+        "holds_key": holds_key or None,
         "payload": None if payload is None else contained(payload),
         "created_after": instant(created_after),
         "created_before": instant(created_before),

@@ -12,6 +12,7 @@ from rich.text import Text
 
 GAP = 2
 SHORTEST_NAME = 20
+SHORTEST_TEXT = 24
 
 
 @dataclass(frozen=True)
@@ -67,7 +68,7 @@ class Listing:
 
     def _least(self, n: int) -> int:
         if self.columns[n].grows:
-            return cell_len(self.columns[n].name)
+            return min(self._natural(n), SHORTEST_TEXT)
         return min(self._natural(n), SHORTEST_NAME) if n == 0 else self._natural(n)
 
     def _fitting(self, width: int) -> list[int]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import fields
 from typing import Annotated, Any, TypeAlias
 
 import typer
@@ -21,7 +22,7 @@ from pgbaton.cli._io import (
     print_record,
     print_rows,
 )
-from pgbaton.models import OnExhausted, QueueInfo, QueuePolicy
+from pgbaton.models import OnExhausted, QueueHistoryPoint, QueueInfo, QueuePolicy
 
 Policy: TypeAlias = Annotated[
     QueuePolicy | None,
@@ -336,11 +337,25 @@ def drop(
     print_done({"queue": queue}, f"queue {queue} is gone", as_json)
 
 
+def history(
+    queue: Queue,
+    period: Annotated[str, typer.Option(help="How far back, up to 1 day.")] = "1 hour",
+    step: Annotated[str, typer.Option(help="Time between rows.")] = "5 minutes",
+    dsn: Dsn = "",
+    as_json: AsJson = False,
+) -> None:
+    """Show throughput, backlog, failures and latency from the samples that the gateway records."""
+    with client_of(dsn) as client:
+        rows = client.queue_history(queue, period, step)
+    print_rows(rows, [field.name for field in fields(QueueHistoryPoint)], as_json, "no samples")
+
+
 COMMANDS: list[Callable[..., Any]] = [
     create,
     update,
     list_,
     show,
+    history,
     limit,
     limits,
     pause,

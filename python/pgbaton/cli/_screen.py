@@ -25,13 +25,13 @@ QUEUE_COLUMNS = [
     Column("ready"),
     Column("running", 1),
     Column("failed"),
-    Column("blocked", 3),
-    Column("waiting", 4),
-    Column("retrying", 5),
-    Column("scheduled", 6),
-    Column("in/s", 8),
-    Column("done/s", 7),
-    Column("oldest", 2),
+    Column("blocked", 4),
+    Column("waiting", 6),
+    Column("retrying", 7),
+    Column("scheduled", 8),
+    Column("in/s", 3),
+    Column("done/s", 2),
+    Column("oldest", 5),
 ]
 KEY_COLUMNS = [
     Column("blocked key"),
@@ -42,7 +42,7 @@ KEY_COLUMNS = [
     Column("waiting", 2),
     Column("runs again", 4),
     Column("attempts", 7),
-    Column("error", 5, is_left=True, grows=True),
+    Column("error", 1, is_left=True, grows=True),
 ]
 WORKER_COLUMNS = [
     Column("worker"),

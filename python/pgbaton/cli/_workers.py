@@ -23,7 +23,7 @@ from pgbaton._runtime.patience import is_tie, passes
 from pgbaton._runtime.restart import restart, run_reloading
 from pgbaton._text import printable, sentence
 from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
-from pgbaton.cli._io import AsJson, Dsn, client_of, print_answer, print_rows
+from pgbaton.cli._io import AsJson, Dsn, MaybeQueue, client_of, print_answer, print_rows
 from pgbaton.cli._stop import Stop
 
 if TYPE_CHECKING:
@@ -112,10 +112,10 @@ def broken(module_name: str) -> NoReturn:
     fail(f"module {module_name} cannot be imported")
 
 
-def list_(dsn: Dsn = "", as_json: AsJson = False) -> None:
+def list_(queue: MaybeQueue = None, dsn: Dsn = "", as_json: AsJson = False) -> None:
     """Workers that sent heartbeats or hold jobs."""
     with client_of(dsn) as client:
-        rows = client.list_workers()
+        rows = client.list_workers(queue)
     columns = [
         "worker_id",
         "running_jobs",

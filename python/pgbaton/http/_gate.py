@@ -79,12 +79,19 @@ def is_longer(length: str, most: int) -> bool:
 
 
 def is_from_elsewhere(headers: Headers) -> bool:
-    """Whether a browser says that a page of another origin calls; its GETs carry no Origin."""
-    host = headers.get("host") or None
-    if any(host is None or host_of(origin) != host for origin in headers.getlist("origin")):
+    """Whether a page of another origin calls.
+
+    A proxy may rewrite Host, so comparing it with Origin is the last resort. Browsers send
+    Sec-Fetch-Site only to HTTPS and loopback addresses. Elsewhere the dashboard's own header shows
+    that it is the caller: another origin needs a CORS preflight to send it, which is refused.
+    """
+    sites = set(headers.getlist("sec-fetch-site"))
+    if sites - {"none", "same-origin"}:
         return True
-    sites = headers.getlist("sec-fetch-site")
-    return any(site not in ("none", "same-origin") for site in sites)
+    if sites == {"same-origin"} or headers.get("x-requested-with") == "pgbaton":
+        return False
+    host = headers.get("host") or None
+    return any(host is None or host_of(origin) != host for origin in headers.getlist("origin"))
 
 
 def host_of(origin: str) -> str | None:

@@ -16,6 +16,7 @@ from pgbaton._text import plain
 from pgbaton.errors import InvalidState, UnknownJob
 from pgbaton.http._answers import answer, job_id, number
 from pgbaton.http._events import Events
+from pgbaton.http._insights import job_rows
 from pgbaton.http._rights import rights_of
 from pgbaton.http._routes import Route
 from pgbaton.http._search import search_of
@@ -87,9 +88,9 @@ async def jobs(request: Request) -> Response:
     """GET /ui/jobs"""
     given = request.query_params
     client = state_of(request).client
-    found = await client.find_jobs(search_of(given), PAGE, given.get("after") or None)
-    rows = await client.list_jobs(found.job_ids)
-    return answer({"jobs": [for_browser(row) for row in rows], "next_after": found.next_after})
+    limit = number(request, "limit", PAGE, 1, PAGE)
+    found = await client.find_jobs(search_of(given), limit, given.get("after") or None)
+    return answer({"jobs": await job_rows(client, found.job_ids), "next_after": found.next_after})
 
 
 async def dead(request: Request) -> Response:

@@ -10,6 +10,7 @@ from starlette.exceptions import HTTPException
 
 from pgbaton._arguments import JobSearch
 from pgbaton._json_text import checked
+from pgbaton.http._answers import job_id
 
 TEXTS = {
     "queue": "queue",
@@ -17,8 +18,9 @@ TEXTS = {
     "key": "singleton_key",
     "worker": "worker_id",
     "error": "error",
+    "cause": "cause",
+    "text": "text",
 }
-LISTS = {"state": "states", "tag": "tags"}
 TIMES = ("created_after", "created_before", "ended_after", "ended_before")
 
 
@@ -27,9 +29,16 @@ def search_of(given: Mapping[str, str]) -> JobSearch:
     search: dict[str, Any] = {
         name: given[parameter] for parameter, name in TEXTS.items() if given.get(parameter)
     }
-    search |= {
-        name: [given[parameter]] for parameter, name in LISTS.items() if given.get(parameter)
-    }
+    if given.get("state"):
+        search["states"] = given["state"].split(",")
+    if given.get("tag"):
+        search["tags"] = [given["tag"]]
+    if given.get("ids"):
+        search["ids"] = [job_id(part) for part in given["ids"].split(",")]
+    if given.get("holds_key"):
+        if given["holds_key"] not in ("true", "false"):
+            raise HTTPException(400, "holds_key is true or false")
+        search["holds_key"] = given["holds_key"] == "true"
     search |= {name: instant_of(name, given[name]) for name in TIMES if given.get(name)}
     if given.get("payload"):
         try:

@@ -17,8 +17,6 @@ from pgbaton._text import plain, sentence
 from pgbaton.http._answers import log
 
 MOST_EXACT = 2**53 - 1
-MOST_COUNTED = 10_000
-"""Jobs of a queue that do the same; the page shows a number that is this as 10,000+."""
 HOUR = 3600
 STEP = 10
 """Seconds between two points of a chart."""
@@ -143,8 +141,15 @@ class Watch:
         self._latest = None
 
     async def look_back(self) -> None:
-        """For the charts of a page that is opened later; while one is open it looks itself."""
-        if self._pages or not self._may_look:
+        """Records samples for the charts, and for the sparklines unless an open page does."""
+        if not self._may_look:
+            return
+        try:
+            await self._client.sample_queues()
+        except psycopg.Error as error:
+            if error.sqlstate not in REFUSALS:
+                log.warning("queues cannot be sampled: %s", error)
+        if self._pages:
             return
         found = await figures(self._client, timedelta(seconds=BETWEEN), self._clock)
         self._may_look = found["queues"].get("code") not in REFUSALS
@@ -158,7 +163,7 @@ def event(name: str, content: dict[str, Any]) -> bytes:
 async def figures(client: AsyncClient, max_age: timedelta, clock: Clock) -> dict[str, Any]:
     """What charts are drawn of."""
     return {
-        "queues": await seen(client.live_stats(most=MOST_COUNTED)),
+        "queues": await seen(client.estimate_live_stats()),
         "totals": await seen(client.job_totals(max_age=max_age)),
         "at": await told(clock),
     }

@@ -252,10 +252,10 @@ def test_a_frame_is_complete_in_a_small_terminal(
         assert {0: "orders", 52: "mail"}.get(selected, f"{selected - 1:02} a queue") in text
         assert re.search(r"queue \d+-\d+ of 53", text)
         # What matters least is what is left out.
-        assert ("done/s" in text) == (width >= 120)
+        assert ("done/s" in text) == ("in/s" in text) == (width >= 80)
         assert ("scheduled" in text) == (width >= 120)
         if width >= 80:
-            assert all(word in text for word in ("blocked", "running", "oldest", "printer"[:3]))
+            assert all(word in text for word in ("blocked", "running", "oldest", "printer on fire"))
 
 
 def test_one_frame_fits_columns(run: Command, client: Client, monkeypatch: Any) -> None:

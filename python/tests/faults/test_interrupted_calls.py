@@ -24,6 +24,7 @@ LOOK_TWICE = {
     "job_attempts",
     "job_totals",
     "repair_sequences",
+    "sample_queues",
     "wait_for_outcomes",
     "wait_for_results",
     "why_not_running",

@@ -43,7 +43,7 @@ def path_of(route: Route, **parameters: object) -> str:
     return "/".join(
         quote(str(names[part[1:-1]]), safe="") if part.startswith("{") else part
         for part in segments
-    )
+    ) + ("?key=blocked" if route.path.endswith("/key") else "")
 
 
 def targets(parameters: Mapping[str, object], *more_methods: str) -> Iterator[Target]:

@@ -66,8 +66,17 @@ def go(page: Page, section: str) -> Locator:
     return found
 
 
+def filters(page: Page) -> Locator:
+    """The job list, with its folded filters opened."""
+    section = go(page, "jobs")
+    if not section.get_by_label("In queue").is_visible():
+        section.locator("#filters summary").click()
+    return section
+
+
 def row(page: Page, section: str, text: str) -> Locator:
-    return go(page, section).locator("tbody tr").filter(has_text=text)
+    rows = "#dead-table tbody tr" if section == "dead" else "tbody tr"  # not the causes above them
+    return go(page, section).locator(rows).filter(has_text=text)
 
 
 def show_job(page: Page, job_id: int) -> Locator:

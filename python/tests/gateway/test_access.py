@@ -125,6 +125,34 @@ def test_pages_of_other_origins_may_not_call(gateway: Served, path: str) -> None
         assert gateway.ask("GET", "/", headers={"Sec-Fetch-Site": site}).status_code == 200
 
 
+@pytest.mark.parametrize(
+    ("headers", "status"),
+    [
+        ({"Sec-Fetch-Site": "same-origin"}, 200),
+        ({"X-Requested-With": "pgbaton"}, 200),
+        ({}, 403),
+        ({"Sec-Fetch-Site": "none"}, 403),
+        ({"Sec-Fetch-Site": "same-site", "X-Requested-With": "pgbaton"}, 403),
+        ({"Sec-Fetch-Site": "cross-site", "X-Requested-With": "pgbaton"}, 403),
+    ],
+)
+def test_behind_a_proxy_that_rewrites_host(gateway, path, headers, status):
+    headers = headers | {"Origin": "http://jobs.example.com:8080"}
+    answer = gateway.ask("POST", f"{path}/enqueue", json={"value": 1}, headers=headers)
+    assert answer.status_code == status
+
+
+def test_no_preflight_lets_another_origin_send_the_dashboards_header(gateway, path):
+    headers = {
+        "Origin": "http://evil.example",
+        "Access-Control-Request-Method": "POST",
+        "Access-Control-Request-Headers": "x-requested-with",
+    }
+    answer = gateway.ask("OPTIONS", f"{path}/enqueue", headers=headers)
+    assert answer.status_code == 403
+    assert not [name for name in answer.headers if name.startswith("access-control")]
+
+
 def test_answers_carry_a_strict_policy(gateway: Served) -> None:
     headers = gateway.ask("GET", "/").headers
     assert "default-src 'none'" in headers["content-security-policy"]

@@ -53,6 +53,8 @@ TABLES = """
     )
     from pg_class as c
     where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
+        -- Each gateway refreshes these caches every minute, whatever is requested.
+        and c.relname not in ('counted_day', 'job_count', 'queue_sample')
     union all
     select format('select %L, last_value::text || is_called from %s', c.relname, c.oid::regclass)
     from pg_class as c
@@ -195,9 +197,7 @@ def test_the_digest_sees_what_calls_change(world: World) -> None:
 
 @pytest.mark.parametrize("method", ["HEAD", "OPTIONS"])
 def test_who_only_asks_what_there_is_changes_nothing(world: World, method: str) -> None:
-    """No message is taken, nobody lies down to sleep, nothing is counted or recovered."""
-    with Client(world.dsn) as client:
-        client.job_totals(max_age="0")  # or /metrics refreshes them once they are a minute old
+    """No message is taken, nobody lies down to sleep, nothing is recovered."""
     before = world.contents()
     asked = 0
     for served in (world.open, world.guarded.of("shop")):

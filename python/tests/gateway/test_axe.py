@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import pytest
-from browser import VIEWS, go, opened, row, show_job
+from browser import VIEWS, filters, go, opened, row, show_job
 from playwright.sync_api import Browser, Page, expect
 from prerequisites import require
 from serving import Served, database, serving
@@ -23,6 +23,7 @@ LOOKS = {
     "light": {"color_scheme": "light"},
     "dark": {"color_scheme": "dark"},
     "narrow": {"color_scheme": "light", "viewport": {"width": 375, "height": 667}},
+    "narrow dark": {"color_scheme": "dark", "viewport": {"width": 375, "height": 667}},
 }
 PAYLOAD = {"order": 17, "price": 1e300, "to": {"name": "Ann", "tags": ["a", None, True]}, "no": []}
 
@@ -110,7 +111,7 @@ def test_every_view(page: Page) -> None:
     for section in VIEWS:
         go(page, section)
         if section == "jobs":
-            page.get_by_label("State").select_option("failed")
+            filters(page).get_by_label("State").select_option("failed")
             page.locator("#search").get_by_role("button", name="Search").click()
             expect(page.locator("#bulk")).to_be_visible()
         if section != "queues":
@@ -118,6 +119,15 @@ def test_every_view(page: Page) -> None:
         unfold(page)
         found[section] = violations(page)
     assert found == {section: [] for section in VIEWS}
+
+
+def test_the_key_and_queue_views(page: Page, desk: Desk) -> None:
+    for address, last in (("key/orders/ann", "#key-waiting li"), ("queue/orders", "#queue canvas")):
+        page.goto(f"{desk.served.url}/#{address}")
+        expect(page.locator(last).first).to_be_visible()
+        unfold(page)
+        assert violations(page) == []
+        assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
 @pytest.mark.parametrize("which", ["dead", "waiting", "running", "ended"])

@@ -11,7 +11,7 @@ from typing import Any
 
 import psycopg
 import pytest
-from browser import VIEWS, Held, go, opened, row, show_job
+from browser import VIEWS, Held, filters, go, opened, row, show_job
 from exact import PAYLOAD
 from load import wait_until
 from playwright.sync_api import Browser, Locator, Page, expect
@@ -79,7 +79,7 @@ def test_home_says_first_what_is_wrong(crowd: Page) -> None:
     first = troubles.filter(has_text="orders")
     expect(first).to_contain_text("300 keys blocked, the longest for")
     expect(first).to_contain_text("300 dead letters")
-    expect(troubles.filter(has_text="mail")).to_contain_text("10,000+ dead letters")
+    expect(troubles.filter(has_text="mail")).to_contain_text(re.compile(r"~\d\d,000 dead letters"))
     order = crowd.evaluate(
         "document.querySelector('#wrong').compareDocumentPosition(document.querySelector('#queues'))"
     )
@@ -92,7 +92,7 @@ def test_home_says_first_what_is_wrong(crowd: Page) -> None:
 
 def test_idle_queues_are_folded(crowd: Page) -> None:
     rows = crowd.locator("#queues tbody tr:visible")
-    expect(rows).to_have_count(2)
+    expect(rows.get_by_role("link")).to_have_text(["orders", "mail"])  # blocked keys come first
     assert crowd.evaluate("document.documentElement.scrollHeight") < 1000
     crowd.get_by_role("button", name="Show 49 idle queues").click()
     expect(rows).to_have_count(QUEUES)
@@ -101,23 +101,27 @@ def test_idle_queues_are_folded(crowd: Page) -> None:
     crowd.get_by_label("Name contains").fill("IDLE-4")
     expect(rows).to_have_count(9)
     rows.first.get_by_role("link").click()
+    expect(crowd.locator("#queue-title")).to_have_text("Queue idle-4")
+    crowd.get_by_role("link", name="0 Ready").click()
     expect(crowd.get_by_label("In queue")).to_have_value("idle-4")
-    expect(crowd.locator("#jobs .nothing")).to_have_text("None here, and no more.")
+    expect(crowd.locator("#jobs .nothing")).to_have_text("No jobs found.")
 
 
 def test_blocked_keys_are_filtered_and_paged(crowd: Page) -> None:
     section = go(crowd, "blocked")
     rows = crowd.locator("#blocked-table tbody tr")
     count = section.locator("#blocked-title .count")
-    expect(count).to_have_text("page 1")
+    number = section.locator("#blocked-page")
+    expect(count).to_have_text("300")
+    expect(number).to_have_text("page 1")
     expect(rows).to_have_count(20)
     first = rows.first.locator("th").inner_text()
     section.get_by_role("button", name="Next").click()
-    expect(count).to_have_text("page 2")
+    expect(number).to_have_text("page 2")
     expect(rows).to_have_count(20)
     assert rows.first.locator("th").inner_text() != first
-    section.get_by_role("button", name="Before").click()
-    expect(count).to_have_text("page 1")
+    section.get_by_role("button", name="Previous").click()
+    expect(number).to_have_text("page 1")
     assert rows.first.locator("th").inner_text() == first
     section.get_by_label("Key contains").fill("customer 29")
     expect(rows).to_have_count(11)
@@ -144,7 +148,7 @@ def test_every_view_fits(browser: Browser, crowded: tuple[Served, Client], width
 
 def search(page: Page, **fields: str) -> Locator:
     """The row of buttons for all that match."""
-    form = go(page, "jobs").locator("form")
+    form = filters(page).locator("form")
     for label, value in fields.items():
         field = form.get_by_label(label)
         if label == "State":
@@ -152,7 +156,7 @@ def search(page: Page, **fields: str) -> Locator:
         else:
             field.fill(value)
     form.get_by_role("button", name="Search").click()
-    expect(page.locator("#jobs .nothing")).not_to_be_empty()
+    expect(page.locator("#jobs table")).to_have_attribute("aria-busy", "false")
     return page.locator("#bulk")
 
 
@@ -175,7 +179,7 @@ def test_all_that_match_are_counted_retried_and_counted(
     [live] = client.live_stats(name)
     assert (live.dlq, live.retrying + live.pending) == (2, 1200)
     assert {job.id for job in client.list_dead_jobs(name)} == set(others)
-    expect(page.locator("#jobs .nothing")).to_have_text("None here, and no more.")
+    expect(page.locator("#jobs .nothing")).to_have_text("No jobs found.")
     with psycopg.connect(gateway_dsn) as conn:
         [(count,)] = conn.execute(
             "select count(*) from pgbaton.audit where action = 'act_on_jobs' and queue = %s"
@@ -213,14 +217,14 @@ def test_all_that_match_are_moved(page: Page, client: Client) -> None:
 def test_what_goes_on_can_be_stopped(crowd: Page, crowded: tuple[Served, Client]) -> None:
     _, client = crowded
     go(crowd, "dead").get_by_label("Queue", exact=True).select_option("mail")
-    crowd.get_by_role("button", name="Skip all dead letters of mail").click()
+    crowd.get_by_role("button", name="Skip all dead letters of mail", exact=True).click()
     expect(crowd.get_by_role("dialog", name="Skip 20,000 jobs?")).to_be_visible()
     held = Held(crowd, re.compile("/ui/act"), after=1)
     answer(crowd, "Skip all")
     crowd.get_by_role("button", name="Stop").click()
     held.let_go()
     expect(said(crowd)).to_have_text(
-        re.compile(r"Stopped\. Skipped [\d,]+ jobs\. The others are as they were\.")
+        re.compile(r"Stopped\. Skipped [\d,]+ jobs\. The others are unchanged\.")
     )
     found = re.search(r"[\d,]+", said(crowd).inner_text())
     assert found
@@ -238,7 +242,7 @@ def test_nothing_is_offered_for_all_jobs_there_are(page: Page, client: Client, q
         ["Reschedule all", "Priority of all", "Cancel all", "Delete all"]
     )
     bulk.get_by_role("button", name="Cancel all").click()
-    answer(page, "Leave it")
+    answer(page, "Close")
     assert client.live_stats(queue)[0].pending == 3
     bulk.get_by_role("button", name="Cancel all").click()
     answer(page, "Cancel all")
@@ -366,11 +370,11 @@ def test_jobs_that_wait_for_jobs(page: Page, client: Client, queue: str) -> None
     child = client.enqueue_job(queue, after=[parent])
     client.claim_job_batch("w", [queue])  # looks at what waits
     detail = show_job(page, child)
-    expect(detail.get_by_role("heading", name="It waits for")).to_be_visible()
-    expect(detail.locator(".others")).to_contain_text(f"of {queue}, failed")
+    expect(detail.get_by_role("list", name="Depends on")).to_be_visible()
+    expect(detail.locator(".others")).to_have_text(f"{parent} failed {queue}")
     detail.get_by_role("link", name=f"Show job {parent}").click()
     expect(page.locator("#job-title")).to_have_text(f"Job {parent}")
-    expect(detail.get_by_role("heading", name="Jobs that wait for it")).to_be_visible()
+    expect(detail.get_by_role("list", name="Dependents")).to_be_visible()
     line = page.locator("#blocked-jobs tbody tr").filter(has_text=str(child))
     go(page, "blocked")
     expect(line).to_contain_text("no paper")
@@ -386,7 +390,7 @@ def test_retry_is_the_first_button_where_a_key_waits(
 ) -> None:
     [job] = client.list_dead_jobs(orders)
     letter = row(page, "dead", str(job.id))
-    expect(letter).to_contain_text("its key waits for it")
+    expect(letter).to_contain_text("blocks its key")
     first = letter.get_by_role("button").first
     expect(first).to_have_text("Retry")
     expect(first).to_have_class("strong")
@@ -394,7 +398,7 @@ def test_retry_is_the_first_button_where_a_key_waits(
     expect(detail.get_by_role("button").first).to_have_text("Retry")
     detail.get_by_role("button", name="Requeue").click()
     expect(page.get_by_role("dialog")).to_contain_text("jobs that came later run before it")
-    answer(page, "Leave it")
+    answer(page, "Close")
     press(page, "Skip")
     answer(page, "Skip", Reason="paid by hand")
     expect(detail.locator(".history").last).to_contain_text(
@@ -447,13 +451,13 @@ def test_the_time_of_a_job_is_a_bar(page: Page, client: Client, queue: str) -> N
     [job] = client.claim_job_batch("w", [queue])
     client.complete_job(job.id, lease_token=job.lease_token)
     bar = show_job(page, job_id).get_by_role("img")
-    name = r"waited in line .*, ran and failed .*, between attempts .*, ran .*"
+    name = r"queued .*, ran and failed .*, between attempts .*, ran .*"
     expect(bar).to_have_attribute("aria-label", re.compile(name))
     for kind in ("line", "failed", "between", "ran"):
         expect(bar.locator(f"rect.{kind}")).to_have_count(1)
     later = client.enqueue_job(queue, delay="1 hour")
     expect(show_job(page, later).get_by_role("img")).to_have_attribute(
-        "aria-label", re.compile("waited for its time")
+        "aria-label", re.compile("scheduled")
     )
 
 
@@ -467,7 +471,7 @@ def test_a_queue_is_paused_and_resumed(page: Page, client: Client, queue: str) -
     expect(said(page)).to_contain_text(f"Queue {queue} is paused")
     assert client.live_stats(queue)[0].is_paused
     warning = page.get_by_role("list", name="Warnings").get_by_role("listitem")
-    expect(warning.filter(has_text=queue)).to_contain_text("paused, and 1 job in line")
+    expect(warning.filter(has_text=queue)).to_contain_text("paused, and 1 job waiting")
     line.get_by_role("button", name=f"Resume queue {queue}").click()
     expect(said(page)).to_contain_text(f"Queue {queue} is resumed")
     expect(line.get_by_role("button", name=f"Pause queue {queue}")).to_be_visible()
@@ -514,7 +518,7 @@ def test_the_audit_is_read_page_by_page(page: Page, client: Client, queue: str) 
         client.pause_queue(queue)
         client.resume_queue(queue)
     section = go(page, "audit")
-    section.get_by_label("Done to").select_option(queue)
+    section.get_by_label("Filter by queue").select_option(queue)
     rows = section.locator("tbody tr")
     expect(rows).to_have_count(50)
     expect(rows.first).to_contain_text("resume_queue")

@@ -184,7 +184,7 @@ def test_limits_that_are_refused_are_not_asked_for_again() -> None:
         async def nothing(self, **_: object) -> list[Any]:
             return []
 
-        live_stats = job_totals = list_workers = health = nothing
+        estimate_live_stats = job_totals = list_workers = health = nothing
 
         async def list_queue_limits(self) -> list[Any]:
             self.asked += 1
@@ -232,7 +232,10 @@ def test_who_may_not_look_is_not_looked_for_again() -> None:
     class Till:
         asked = 0
 
-        async def live_stats(self, **_: object) -> list[object]:
+        async def sample_queues(self) -> int:
+            raise psycopg.errors.lookup("42501")("not yours")
+
+        async def estimate_live_stats(self) -> list[object]:
             self.asked += 1
             raise psycopg.errors.lookup("42501")("not yours")
 

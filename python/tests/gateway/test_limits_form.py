@@ -83,7 +83,7 @@ def test_leaving_it_changes_nothing(page: Page, client: Client, queue: str) -> N
     dialog = form(page, queue)
     expect(dialog.get_by_label(RUN)).to_have_value("2")
     dialog.get_by_label(RUN).fill("3")
-    dialog.get_by_role("button", name="Leave it").click()
+    dialog.get_by_role("button", name="Close").click()
     found = limits_of(client, queue)
     assert found is not None
     assert found.max_running == 2

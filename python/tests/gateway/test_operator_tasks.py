@@ -60,9 +60,11 @@ class Scene:
     def find(self, **fields: str) -> None:
         """By what is filled in; the page looks when the last field is."""
         self.nav("Jobs")
+        if "Search text" not in fields:
+            self.page.locator("#filters summary").click()
         for label, text in fields.items():
             self.page.locator("#search").get_by_label(label).fill(text)
-        expect(self.page.locator("#jobs .nothing")).not_to_be_empty()
+        expect(self.page.locator("#bulk")).to_be_visible()
 
     def show(self, job_id: int) -> None:
         self.page.get_by_label("Job id").fill(str(job_id))
@@ -102,8 +104,8 @@ def retry_one(scene: Scene) -> None:
 
 
 def retry_all(scene: Scene) -> None:
-    scene.find(**{"Error contains": "timeout"})
-    scene.click("Retry all", "#bulk")
+    scene.nav("Dead letters")
+    scene.click("Retry all", "#causes")
     scene.yes("Retry all")
     scene.says("Retried 1 job.")
 
@@ -119,7 +121,7 @@ def requeue(scene: Scene) -> None:
     scene.nav("Dead letters")
     scene.click("Requeue job", "#dead")
     scene.yes("Requeue")
-    scene.says("is enqueued anew")
+    scene.says("was requeued")
 
 
 def see_blocked(scene: Scene) -> None:
@@ -128,9 +130,9 @@ def see_blocked(scene: Scene) -> None:
 
 
 def pause_customer(scene: Scene) -> None:
-    scene.find(Key="customer 1")
-    scene.page.locator("#jobs tbody").get_by_role("link").first.click()
-    scene.click("Pause key", "#job-detail")
+    scene.find(**{"Search text": "customer 1"})
+    scene.page.locator("#jobs tbody").get_by_role("link", name="customer 1").first.click()
+    scene.click("Pause key", "#key")
     scene.says("is paused")
 
 
@@ -189,7 +191,7 @@ def run_schedule(scene: Scene) -> None:
 
 def see_audit(scene: Scene) -> None:
     scene.nav("Audit")
-    scene.page.get_by_label("Done to").select_option(scene.queue)
+    scene.page.get_by_label("Filter by queue").select_option(scene.queue)
     expect(scene.page.locator("#audit tbody tr").first).to_contain_text(scene.queue)
 
 

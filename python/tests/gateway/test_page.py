@@ -7,7 +7,7 @@ import uuid
 
 import psycopg
 import pytest
-from browser import VIEWS, Held, go, opened, row, show_job
+from browser import VIEWS, Held, filters, go, opened, row, show_job
 from exact import PAYLOAD, exactly
 from playwright.sync_api import Browser, Page, expect
 from serving import Served, database, serving
@@ -53,7 +53,7 @@ def test_a_blocked_key_says_why_and_is_retried_by_keyboard(
     job_id = dead_id(client, orders)
     broken = row(page, "blocked", orders).filter(has_text="broken")
     expect(broken).to_contain_text("printer on fire")
-    expect(broken).to_contain_text("failed for good, tried once")
+    expect(broken).to_contain_text("permanently failed, tried once")
     expect(broken.locator("td").nth(2)).to_have_text("1")  # behind it
     slow = row(page, "blocked", orders).filter(has_text="slow")
     expect(slow).to_contain_text("runs again in 59 min")
@@ -170,9 +170,9 @@ def test_a_dead_letter_is_shown_and_requeued(page: Page, client: Client, orders:
     letter.get_by_role("button", name=f"Requeue job {job_id}").click()
     page.get_by_role("dialog").get_by_role("button", name="Requeue").click()
     expect(page.locator("#said")).to_have_text(
-        re.compile(rf"Job {job_id} is enqueued anew as job \d+\.")
+        re.compile(rf"Job {job_id} was requeued as job \d+\.")
     )
-    expect(page.locator("#dead .nothing")).to_have_text("No job has failed for good.")
+    expect(page.locator("#dead .nothing")).to_have_text("No dead letters.")
 
 
 @pytest.mark.parametrize(
@@ -203,7 +203,7 @@ def test_a_dead_letter_is_repaired_in_place(
 def test_a_requeue_warns_that_others_come_first(page: Page, client: Client, orders: str) -> None:
     job_id = dead_id(client, orders)
     row(page, "dead", str(job_id)).get_by_role("button", name=f"Requeue job {job_id}").click()
-    dialog = page.get_by_role("dialog", name="Enqueue this job anew?")
+    dialog = page.get_by_role("dialog", name="Requeue this job?")
     expect(dialog).to_contain_text("jobs that came later run before it")
 
 
@@ -224,7 +224,7 @@ def test_every_attempt_is_shown(page: Page, client: Client, queue: str) -> None:
     expect(attempts.nth(2).locator("pre")).to_be_visible()
     expect(attempts.nth(2).locator("pre")).to_have_text(f"line 7 in charge {SHORT}")
     expect(attempts.nth(3).locator("pre")).to_be_hidden()
-    attempts.nth(3).get_by_text("Where it failed").click()
+    attempts.nth(3).get_by_text("Traceback").click()
     expect(attempts.nth(3).locator("pre")).to_have_text("an earlier one")
     assert page.locator("main img, main script").count() == 0
 
@@ -234,22 +234,24 @@ def test_jobs_are_found_by_a_filter_that_stands_in_the_address(
 ) -> None:
     made = client.enqueue_batch(queue, [{"n": n, "of": queue} for n in range(120)], tags=["t"])
     broken = dead_id(client, orders)
-    form = go(page, "jobs").locator("form")
+    form = filters(page).locator("form")
     found = page.locator("#jobs tbody tr")
     note = page.locator("#jobs .nothing")
     form.get_by_label("In queue").fill(queue)
     form.get_by_label("Tag").fill("t")
     form.get_by_role("button", name="Search").click()
+    expect(page.locator("#bulk")).to_be_visible()
     expect(found).to_have_count(50)
     expect(found.nth(0)).to_contain_text(str(made[-1]))
     seen = {row.inner_text() for row in found.get_by_role("rowheader").all()}
     for count in (50, 20):
-        form.get_by_role("button", name="Go on").click()
+        form.get_by_role("button", name="Next page").click()
+        newest = made[-1 - len(seen)]
+        expect(found.nth(0).get_by_role("rowheader")).to_have_text(str(newest))
         expect(found).to_have_count(count)
-        expect(found.nth(0)).not_to_contain_text(str(made[-1]))
         seen |= {row.inner_text() for row in found.get_by_role("rowheader").all()}
-    expect(note).to_have_text("20 here, and no more.")
-    expect(form.get_by_role("button", name="Go on")).to_be_disabled()
+    expect(note).to_have_text("20 jobs found.")
+    expect(form.get_by_role("button", name="Next page")).to_be_disabled()
     assert seen == {str(job_id) for job_id in made}
 
     # The address is what a colleague opens.
@@ -287,12 +289,14 @@ def test_a_job_says_why_it_does_not_run(page: Page, client: Client, orders: str)
     job_id = dead_id(client, orders)
     row(page, "blocked", orders).get_by_role("link", name=f"Show job {job_id}").click()
     detail = page.locator("#job-detail")
-    expect(detail.locator(".why")).to_have_text(client.why_not_running(job_id))
+    expect(detail.locator(".why")).to_have_text(
+        f"Job {job_id} failed after 1 attempt: printer on fire."
+    )
     expect(detail.locator(".history li")).to_have_text(
         [
             re.compile("enqueued$"),
             re.compile("claimed by page-worker, attempt 1$"),
-            re.compile("failed for good: printer on fire$"),
+            re.compile("permanently failed: printer on fire$"),
         ]
     )
     expect(page.locator("#job")).to_be_focused()

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 
 import pytest
-from browser import Held, go, opened, row, show_job
+from browser import Held, filters, go, opened, row, show_job
 from playwright.sync_api import Browser, Page, expect
 from serving import Served
 
@@ -59,7 +59,7 @@ def test_the_queue_that_was_chosen_last_is_shown(
     fail(client, queue, 1)
     for section, label, said in (
         (go(page, "dead"), "Queue", "printer on fire"),
-        (go(page, "audit"), "Done to", None),
+        (go(page, "audit"), "Filter by queue", None),
     ):
         go(page, str(section.get_attribute("id")))
         held = Held(page, re.compile(rf"/ui/(dead|audit)\?.*queue={queue}"))
@@ -67,11 +67,11 @@ def test_the_queue_that_was_chosen_last_is_shown(
         held.is_there()
         section.get_by_label(label, exact=True).select_option(orders)
         if said:
-            expect(section.locator("tbody")).to_contain_text(said)
+            expect(section.locator("tbody").last).to_contain_text(said)
         else:
-            expect(section.locator(".nothing")).to_have_text("Nothing was done.")
+            expect(section.locator(".nothing")).to_have_text("No entries.")
         held.let_go()
-        expect(section.locator("tbody")).not_to_contain_text(queue)
+        expect(section.locator("tbody").last).not_to_contain_text(queue)
         page.unroute_all()
 
 
@@ -79,7 +79,7 @@ def test_all_that_match_are_those_that_are_shown(page: Page, client: Client, que
     """However late the answer to an earlier search comes, and whatever the form says since."""
     fail(client, queue, 60, "timeout")
     fail(client, queue, 2, "refused")
-    section = go(page, "jobs")
+    section = filters(page)
     section.get_by_label("In queue").fill(queue)
     held = Held(page, re.compile("error=timeout"))
     section.get_by_label("Error contains").fill("timeout")
@@ -96,14 +96,14 @@ def test_all_that_match_are_those_that_are_shown(page: Page, client: Client, que
     section.get_by_role("button", name="Search").click()
     expect(section.locator("tbody tr")).to_have_count(50)
     section.get_by_label("Payload contains").fill('{"half')  # nothing to look for yet
-    section.get_by_role("button", name="Go on").click()
+    section.get_by_role("button", name="Next page").click()
     expect(section.locator("tbody tr")).to_have_count(10)
     section.get_by_role("button", name="Skip all").click()
     dialog = page.get_by_role("dialog")
     expect(dialog).to_contain_text("Skip 60 jobs?")
     dialog.get_by_role("button", name="Skip all").click()
     expect(page.locator("#said")).to_have_text("Skipped 60 jobs.")
-    expect(section.locator(".nothing")).to_contain_text("here")
+    expect(section.locator(".nothing")).to_have_text("10 jobs found.")
     assert "half" not in page.url
 
 
@@ -111,7 +111,7 @@ def test_all_are_offered_once_they_are_shown(page: Page, client: Client, queue: 
     """Who narrows a list and clicks at once means the narrower one."""
     fail(client, queue, 2)
     section = go(page, "dead")
-    skip = section.get_by_role("button", name="Skip all")
+    skip = section.locator("#dead-bulk").get_by_role("button", name="Skip all")
     expect(skip).to_have_accessible_name("Skip all dead letters")
     held = Held(page, re.compile(rf"/ui/dead\?.*queue={queue}"))
     section.get_by_label("Queue", exact=True).select_option(queue)
@@ -126,7 +126,7 @@ def test_all_are_offered_once_they_are_shown(page: Page, client: Client, queue: 
     expect(dialog).to_be_hidden()
     page.unroute_all()
 
-    section = go(page, "jobs")
+    section = filters(page)
     skip = section.get_by_role("button", name="Skip all")
     section.get_by_label("In queue").fill(queue)
     section.get_by_role("button", name="Search").click()
@@ -149,7 +149,7 @@ def under_way(page: Page, client: Client, queue: str) -> tuple[Page, Held]:
     fail(client, queue, 1200)
     section = go(page, "dead")
     section.get_by_label("Queue", exact=True).select_option(queue)
-    section.get_by_role("button", name=f"Skip all dead letters of {queue}").click()
+    section.get_by_role("button", name=f"Skip all dead letters of {queue}", exact=True).click()
     dialog = page.get_by_role("dialog")
     expect(dialog).to_be_visible()
     held = Held(page, ACT, after=1)
@@ -164,7 +164,7 @@ def test_stop_stops_although_somebody_searches(
 ) -> None:
     page, held = under_way
     page.get_by_role("button", name="Stop", exact=True).click()
-    section = go(page, "jobs")
+    section = filters(page)
     section.get_by_label("In queue").fill(queue)
     section.get_by_role("button", name="Search").click()
     expect(section.locator("tbody tr")).to_have_count(50)
@@ -181,8 +181,8 @@ def test_what_was_done_before_the_connection_was_lost(
     page, held = under_way
     held.is_there().fulfill(status=502, body="<h1>Bad Gateway</h1>")
     expect(page.locator("#said")).to_have_text(
-        "the gateway answered 502, and no JSON. Skipped 500 jobs. The step that was under way may"
-        " have been done, too. The others are as they were."
+        "the gateway answered 502, and no JSON. Skipped 500 jobs. The step in progress may"
+        " have been done, too. The others are unchanged."
     )
     assert client.queue_stats(queue)[0].dlq == 700
 
@@ -195,7 +195,7 @@ def test_a_queue_that_is_gone_meanwhile(
     client.drop_queue(queue, force=True)
     held.let_go()
     expect(page.locator("#said")).to_contain_text(f'queue "{queue}" does not exist')
-    expect(page.locator("#said")).to_contain_text("Skipped 500 jobs. The others are as they were.")
+    expect(page.locator("#said")).to_contain_text("Skipped 500 jobs. The others are unchanged.")
     expect(page.locator("#dead .nothing")).to_contain_text("does not exist")
     client.create_queue(queue)  # the fixture drops it
 
@@ -209,11 +209,12 @@ def test_the_last_page_of_dead_letters_may_become_empty(
     fail(client, queue, 21)
     section = go(page, "dead")
     section.get_by_label("Queue", exact=True).select_option(queue)
+    expect(section.locator("#dead-bulk")).to_contain_text(queue)
     section.get_by_role("button", name="Older").click()
-    expect(section.locator("tbody tr")).to_have_count(1)
+    expect(section.locator("#dead-table tbody tr")).to_have_count(1)
     section.get_by_role("button", name=re.compile("^Skip job")).click()
     page.get_by_role("dialog").get_by_role("button", name="Skip", exact=True).click()
-    expect(section.locator("tbody tr")).to_have_count(20)
+    expect(section.locator("#dead-table tbody tr")).to_have_count(20)
     expect(section.locator(".nothing")).to_have_text("")
 
 
@@ -235,7 +236,9 @@ def test_lists_that_are_cut_say_so(page: Page, client: Client, queue: str) -> No
 
 def test_a_blocked_key_that_is_paused_says_so(page: Page, client: Client, orders: str) -> None:
     client.pause_key(orders, "broken")
-    line = row(page, "blocked", orders).filter(has_text="broken").filter(has_text="failed for good")
+    line = (
+        row(page, "blocked", orders).filter(has_text="broken").filter(has_text="permanently failed")
+    )
     expect(line).to_contain_text("paused")
     line.get_by_role("button", name="Resume key").click()
     expect(line).not_to_contain_text("paused")
@@ -314,7 +317,7 @@ def test_health_that_cannot_be_asked_is_not_good_health(page: Page) -> None:
         "**/ui/live", lambda route: route.fulfill(body=said, content_type="text/event-stream")
     )
     page.reload()
-    expect(page.locator("#health")).to_contain_text("It cannot be asked: canceling statement")
+    expect(page.locator("#health")).to_contain_text("The check failed: canceling statement")
     expect(page.locator("#fine")).to_be_empty()
 
 
@@ -329,9 +332,7 @@ def test_who_may_look_at_no_queue_is_not_told_that_all_is_well(
         page.get_by_role("button", name="Sign in").click()
         expect(page.locator("#health")).to_contain_text("may not monitor on any queue")
         expect(page.locator("#fine")).to_be_empty()
-        expect(page.locator("#queues .nothing")).to_have_text(
-            "There is no queue that you may look at."
-        )
+        expect(page.locator("#queues .nothing")).to_have_text("You have access to no queue.")
         expect(row(page, "dead", "timeout")).to_be_visible()
     client.revoke_queue(roles["narrow"], queue, "operate")
 

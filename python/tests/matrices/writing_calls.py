@@ -360,6 +360,7 @@ RECIPES: dict[str, dict[str, str]] = {
         "dedup": "insert into pgbaton.enqueue_inbox (queue, payload, dedup_id, run_id, part, parts)"
         " values (%(beside)s, %(n)s, 'new', 'inbox of ' || %(queue)s, 0, 1)",
     },
+    "sample_queues": {"": "select pgbaton.sample_queues()"},
     "job_totals": {"": "select pgbaton.job_totals(max_age => '0')"},
 }
 

@@ -89,6 +89,20 @@ FUNCTIONS = {
     "list_workers": reads("select * from pgbaton.list_workers()", LEASED),
     "live_stats": reads("select * from pgbaton.live_stats()", LIVE),
     "queue_stats": reads("select * from pgbaton.queue_stats()", f"select ({LIVE}) + ({ENDED})"),
+    "estimate_live_stats": reads("select * from pgbaton.estimate_live_stats()", LIVE),
+    "get_key": reads(
+        "select * from pgbaton.get_key('f', 'hot')",
+        "select least(10000, count(*)) from pgbaton.span where singleton_key = 'hot'",
+    ),
+    "busiest_keys": reads(
+        "select * from pgbaton.busiest_keys('f')", f"select least(2000, ({LIVE}))"
+    ),
+    "preview_payloads": Call("select * from pgbaton.preview_payloads('{<done>,<dead>,<active>}')"),
+    "sample_queues": reads(
+        "select * from pgbaton.sample_queues()", f"select ({LIVE}) + ({ENDED}) + 2 * ({DEAD})"
+    ),
+    "queue_history": Call("select * from pgbaton.queue_history('f')"),
+    "failure_causes": reads("select * from pgbaton.failure_causes()", DEAD),
     "wake_ups": Call("select * from pgbaton.wake_ups()"),
     # operator
     "find_blocked_keys": Call("select * from pgbaton.find_blocked_keys()", 1_000),
@@ -290,6 +304,16 @@ FURTHER = {
         'select * from pgbaton.find_jobs(\'{"created_before": "2030-02-01"}\')'
     ),
     "find_jobs, ids": Call("select * from pgbaton.find_jobs('{\"ids\": [<dead>, <done>]}')"),
+    "find_jobs, live jobs of a key": Call(
+        "select * from pgbaton.find_jobs(jsonb_build_object('queue', 'f', 'singleton_key', <blocked_key>, 'states', '{pending,waiting}'::text[]))",
+        "select 10 + least(10000, coalesce(sum(hi - lo + 1), 0)) from pgbaton.span where singleton_key = 'hot'",
+    ),
+    "find_jobs, a cause that none has": Call(
+        'select * from pgbaton.find_jobs(\'{"cause": "never"}\')', 4_100
+    ),
+    "find_jobs, a text that none has": Call(
+        'select * from pgbaton.find_jobs(\'{"text": "never"}\')', 4_100
+    ),
     "list_jobs of a page": Call(
         "select * from pgbaton.list_jobs(array(select g from generate_series(<done>, <done> + 49) as g))",
         50,

@@ -27,6 +27,7 @@ WAITING = {
 ENDED = {
     "delete_jobs": "select pgbaton.delete_jobs(job_ids => %(ids)s)",
     "list_jobs": "select pgbaton.list_jobs(%(ids)s)",
+    "preview_payloads": "select pgbaton.preview_payloads(%(ids)s)",
     "job_outcomes": "select pgbaton.job_outcomes(%(ids)s)",
     "wait_for_outcomes": "select pgbaton.wait_for_outcomes(%(ids)s, '0')",
     "wait_for_results": "select pgbaton.wait_for_results(%(ids)s, repeat('t', 16), '0')",

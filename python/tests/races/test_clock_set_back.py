@@ -50,6 +50,8 @@ HARMLESS = {
 }
 """One that is ahead counts as past (test_r02_...), or bounds a debounce later than it would."""
 ONLY_SHOWN = {
+    ("queue_sample", "counted_at"),
+    ("queue_sample", "sampled_at"),
     ("audit", "at"),
     ("inbox_row", "run_at"),
     ("job", "created_at"),

@@ -22,25 +22,25 @@ const ACTS = {
   },
   skip: {
     call: "skip_job", word: "Skip", title: "Skip this job?", fields: [REASON],
-    text: (job) => `${of(job)} is given up and never runs again. The next job of its key goes on.`,
+    text: (job) => `${of(job)} is given up and never runs again. The next job of its key can run.`,
     said: () => "was skipped",
   },
   requeue: {
-    call: "requeue_dead_job", word: "Requeue", title: "Enqueue this job anew?",
-    text: (job) => `${of(job)} is enqueued anew, at the end of its line and of its key, with a new id: jobs that came later run before it. Retry keeps its place.`,
-    said: (done) => `is enqueued anew as job ${done.id}`,
+    call: "requeue_dead_job", word: "Requeue", title: "Requeue this job?",
+    text: (job) => `${of(job)} is enqueued again at the end of its queue and key, with a new id: jobs that came later run before it. Retry keeps its position.`,
+    said: (done) => `was requeued as job ${done.id}`,
   },
   reschedule: {
-    call: "reschedule_job", word: "Reschedule", title: "When is this job to run?",
+    call: "reschedule_job", word: "Reschedule", title: "Reschedule this job?",
     fields: [RUN_AT],
-    text: (job) => `${of(job)} keeps its attempts and its place within its key.`,
+    text: (job) => `${of(job)} keeps its attempts and its position within its key.`,
     send: sendTime,
     said: (done, given) => `runs ${given.run_at ? `from ${clock(given.run_at)} on` : "at once"}${inLine(done)}`,
   },
   priority: {
-    call: "change_priority", word: "Priority", title: "Which priority has this job?",
+    call: "change_priority", word: "Priority", title: "Change this job's priority?",
     fields: [PRIORITY],
-    text: (job) => `${of(job)} keeps its place within its key, and the time from which it may run.`,
+    text: (job) => `${of(job)} keeps its position within its key, and the time from which it may run.`,
     said: (done, given) => `has priority ${given.priority}${inLine(done)}`,
   },
   stop_waiting: {
@@ -50,12 +50,12 @@ const ACTS = {
   },
   cancel: {
     call: "cancel_jobs", word: "Cancel", title: "Cancel this job?",
-    text: (job) => `${of(job)} does not run; if it does, its worker is asked to stop. The next job of its key goes on.`,
+    text: (job) => `${of(job)} does not run; if it does, its worker is asked to stop. The next job of its key can run.`,
     said: () => "is cancelled, or asked to stop",
   },
   delete: {
     call: "delete_job", word: "Delete", title: "Delete this job?",
-    text: (job) => `${of(job)} goes to history as deleted. The next job of its key goes on.`,
+    text: (job) => `${of(job)} goes to history as deleted. The next job of its key can run.`,
     said: () => "was deleted",
   },
   erase: {
@@ -93,7 +93,7 @@ async function ask(name, job) {
 
 async function act(name, job, given = {}) {
   const { path = name, said } = ACTS[name];
-  const done = await post(`/ui/queues/${encodeURIComponent(job.queue)}/jobs/${job.job_id}/${path}`, given);
+  const done = await post(`ui/queues/${encodeURIComponent(job.queue)}/jobs/${job.job_id}/${path}`, given);
   return `Job ${job.job_id} ${said(done, given)}.`;
 }
 
@@ -122,25 +122,25 @@ async function doing(call) {
 export function pauseButton(queue, isPaused) {
   const [word, name] = isPaused ? ["Resume", "resume"] : ["Pause", "pause"];
   return button(word, atOnce(async () => {
-    await post(`/ui/queues/${encodeURIComponent(queue)}/${name}`);
+    await post(`ui/queues/${encodeURIComponent(queue)}/${name}`);
     return isPaused ? `Queue ${queue} is resumed: workers get its jobs again.`
-      : `Queue ${queue} is paused: what runs may finish, and jobs are still taken.`;
+      : `Queue ${queue} is paused: running jobs can finish, and new jobs are still accepted.`;
   }), `${word} queue ${queue}`);
 }
 
 export function pauseKeyButton(queue, key, isPaused) {
   const [word, name] = isPaused ? ["Resume key", "resume"] : ["Pause key", "pause"];
   return button(word, atOnce(async () => {
-    await post(`/ui/queues/${encodeURIComponent(queue)}/keys/${name}`, { key });
+    await post(`ui/queues/${encodeURIComponent(queue)}/keys/${name}`, { key });
     return isPaused ? `Key ${key} is resumed: its jobs run again, in their order.`
-      : `Key ${key} is paused: what runs may finish, and jobs are still taken.`;
+      : `Key ${key} is paused: running jobs can finish, and new jobs are still accepted.`;
   }), `${word} ${key}`);
 }
 
 export function scheduleButtons(schedule, canRun) {
   const { name, is_paused: isPaused } = schedule;
   const [word, change] = isPaused ? ["Resume", "resume"] : ["Pause", "pause"];
-  const path = `/ui/schedules/${encodeURIComponent(name)}`;
+  const path = `ui/schedules/${encodeURIComponent(name)}`;
   const run = atOnce(async () => {
     const { id } = await post(`${path}/run`);
     return `Schedule ${name} enqueued job ${id}.`;
@@ -159,23 +159,27 @@ export function scheduleButtons(schedule, canRun) {
 
 // A word, what is said afterwards, what is asked, and the fields beside the reason.
 const BULK = {
-  retry: ["Retry all", "Retried", "They run once more, in their old places."],
-  skip: ["Skip all", "Skipped", "They are given up and never run again. The next jobs of their keys go on."],
+  retry: ["Retry all", "Retried", "They run once more, in their original positions."],
+  skip: ["Skip all", "Skipped", "They are given up and never run again. The next jobs of their keys can run."],
   cancel: ["Cancel all", "Cancelled", "They do not run; those that do are asked to stop."],
-  requeue: ["Requeue all", "Requeued", "They go to the end of their line and of their keys, with new ids: jobs that came later run before them. Retry keeps their places."],
-  reschedule: ["Reschedule all", "Rescheduled", "They keep their attempts and their places within their keys.", [RUN_AT]],
-  prioritize: ["Priority of all", "Moved", "They keep their places within their keys, and the times from which they may run.", [PRIORITY]],
-  delete: ["Delete all", "Deleted", "They go to history as deleted. The next jobs of their keys go on."],
-  erase: ["Erase all", "Erased", "Nothing of them is kept."],
+  requeue: ["Requeue all", "Requeued", "They go to the end of their queues and keys, with new ids: jobs that came later run before them. Retry keeps their positions."],
+  reschedule: ["Reschedule all", "Rescheduled", "They keep their attempts and their positions within their keys.", [RUN_AT]],
+  prioritize: ["Priority of all", "Moved", "They keep their positions within their keys, and the times from which they may run.", [PRIORITY]],
+  delete: ["Delete all", "Deleted", "They go to history as deleted. The next jobs of their keys can run."],
+  erase: ["Erase all", "Erased", "They are removed from the history too."],
 };
 
-// Buttons for all that match a filter, in an element that is hidden when there are none.
-export function offerBulk(where, about, search, actions) {
-  const buttons = !may("act_on_jobs", search.get("queue")) ? [] : actions.map((action) => button(
+export function bulkButtons(about, search, actions) {
+  return !may("act_on_jobs", search.get("queue")) ? [] : actions.map((action) => button(
     BULK[action][0], () => actOnAll(action, about, search.toString()), `${BULK[action][0]} ${about}`,
   ));
+}
+
+// Buttons for all that match a filter, in an element that is hidden when there are none.
+export function offerBulk(where, about, search, actions, label = `All ${about}, on every page:`) {
+  const buttons = bulkButtons(about, search, actions);
   where.hidden = buttons.length === 0;
-  where.replaceChildren(el("span", {}, `All ${about}, here and on further pages:`), ...buttons);
+  where.replaceChildren(el("span", {}, label), ...buttons);
 }
 
 async function actOnAll(action, about, search) {
@@ -192,7 +196,7 @@ async function actOnAll(action, about, search) {
   } catch (error) {
     return say(error.message, true);
   }
-  if (count === 0) return say(`No job that matches is one to ${action}.`);
+  if (count === 0) return say(`No matching job is in a state that allows this action.`);
   const title = `${word.replace(" all", "")} ${many(count, "job")}?`;
   const given = await confirmed(title, word, `These are all ${about}. ${text}`, [...fields, REASON]);
   if (given !== null) await carryOut({ ...step, after: "", ...sendTime(given) }, count, past);
@@ -200,7 +204,7 @@ async function actOnAll(action, about, search) {
 
 async function carryOut(step, count, past) {
   let [done, passedOver] = [0, 0];
-  const result = () => `${past} ${many(done, "job")}${passedOver ? `; ${number(passedOver)} passed over: changed meanwhile, or their policy has no place` : ""}.`;
+  const result = () => `${past} ${many(done, "job")}${passedOver ? `; ${number(passedOver)} left unchanged: modified concurrently, or refused by the queue's policy` : ""}.`;
   await doing(async () => {
     try {
       const isAll = await working(past, count, async () => {
@@ -209,16 +213,16 @@ async function carryOut(step, count, past) {
         passedOver += found.passed_over;
         return { done, more: step.after !== "" };
       });
-      return isAll ? result() : `Stopped. ${result()} The others are as they were.`;
+      return isAll ? result() : `Stopped. ${result()} The others are unchanged.`;
     } catch (error) {
-      const last = error.isLost ? " The step that was under way may have been done, too." : "";
-      throw new Error(`${error.message.replace(/\.$/, "")}. ${result()}${last} The others are as they were.`);
+      const last = error.isLost ? " The step in progress may have been done, too." : "";
+      throw new Error(`${error.message.replace(/\.$/, "")}. ${result()}${last} The others are unchanged.`);
     }
   });
 }
 
 async function nextStep(body, step) {
-  const found = await post("/ui/act", body);
+  const found = await post("ui/act", body);
   step.after = found.next_after ?? "";
   step.before = found.before;
   return found;

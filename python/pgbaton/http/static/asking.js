@@ -26,7 +26,7 @@ function closed() {
   answer(dialog.returnValue === "yes" ? given : null);
 }
 
-export const REASON = { name: "reason", label: "Reason, for the audit", maxlength: 200 };
+export const REASON = { name: "reason", label: "Reason, for the audit log", maxlength: 200 };
 
 // What takes more than a step. Several may go on: the bar and Stop are those of the one that began last.
 let going = [];

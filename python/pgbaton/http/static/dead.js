@@ -1,26 +1,29 @@
 // Dead letters, the latest first.
-import { $, ago, counted, el, jobLink, keepRows, keyLine, note, number, scrolling, setCount, setText, turns } from "./dom.js";
+import { $, counted, el, jobLink, keepRows, keyLine, note, number, queueLink, scrolling, setText, setTime, turns } from "./dom.js";
 import { askJson } from "./gateway.js";
 import { jobButtons, offerBulk } from "./acts.js";
+import { loadCauses, showCauses } from "./causes.js";
 
 const PAGE = 20;
 let from = 0;
 let rows = [];
 const turn = turns();
 
-export async function loadDead() {
+export const loadDead = () => Promise.all([loadLetters(), loadCauses($("#dead-queue").value)]);
+
+async function loadLetters() {
   const isLast = turn();
   const section = $("#dead");
   const wanted = new URLSearchParams({ queue: $("#dead-queue").value, limit: PAGE + 1, offset: from });
   let found = [];
   try {
-    found = await askJson(`/ui/dead?${wanted}`);
+    found = await askJson(`ui/dead?${wanted}`);
     if (!isLast()) return;
     if (found.length === 0 && from > 0) { // those of this page are gone
       from = 0;
-      return loadDead();
+      return loadLetters();
     }
-    note(section, found.length === 0 ? "No job has failed for good." : "");
+    note(section, found.length === 0 ? "No dead letters." : "");
   } catch (error) {
     if (!isLast()) return;
     note(section, error.message, true);
@@ -36,18 +39,23 @@ export async function loadDead() {
 }
 
 export function showDead() {
-  keepRows($("#dead table"), rows, (job) => job.id, makeDead, (row, job) => setText(row.cells[2], ago(job.failed_at)));
+  keepRows($("#dead-table"), rows, (job) => job.id, makeDead, (row, job) => setTime(row.cells[2], job.failed_at));
+  showCauses();
 }
 
-export const countDead = (total) => setText($("#dead .count"), total ? counted(total) : "");
+export function countDead(queues) {
+  const chosen = $("#dead-queue").value;
+  const total = queues.reduce((sum, queue) => sum + (chosen === "" || queue.queue === chosen ? queue.dlq : 0), 0);
+  setText($("#dead-title .count"), total ? counted(total) : "");
+}
 
 function makeDead(job) {
   const wanted = { queue: job.queue, job_id: job.id, holds_key: job.holds_key };
-  const holds = job.holds_key ? el("span", { class: "sub" }, "its key waits for it") : null;
+  const holds = job.holds_key ? el("span", { class: "badge failed" }, "blocks its key") : null;
   return el(
     "tr", {},
     el("th", { scope: "row", class: "number" }, jobLink(job.id)),
-    el("td", {}, el("div", {}, job.queue, keyLine(job.singleton_key), holds)),
+    el("td", {}, el("div", {}, queueLink(job.queue), " ", holds, keyLine(job.queue, job.singleton_key))),
     el("td", { class: "since" }),
     el("td", { class: "number" }, number(job.attempts)),
     el(
@@ -65,6 +73,6 @@ export function startDead() {
     from = 0;
     loadDead();
   });
-  $("#dead-newer").addEventListener("click", () => { from = Math.max(0, from - PAGE); loadDead(); });
-  $("#dead-older").addEventListener("click", () => { from += PAGE; loadDead(); });
+  $("#dead-newer").addEventListener("click", () => { from = Math.max(0, from - PAGE); loadLetters(); });
+  $("#dead-older").addEventListener("click", () => { from += PAGE; loadLetters(); });
 }

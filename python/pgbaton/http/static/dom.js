@@ -109,6 +109,22 @@ export function ago(instant) {
   return seconds < -1 ? `in ${duration(-seconds)}` : duration(Math.max(0, seconds));
 }
 
+export function relative(instant) {
+  const seconds = (now() - Date.parse(instant)) / 1000;
+  if (Math.abs(seconds) < 1) return "just now";
+  const length = Math.round(Math.abs(seconds));
+  const text = duration(length < 60 ? length : length - (length % 60));
+  return seconds < 0 ? `in ${text}` : `${text} ago`;
+}
+
+// A relative time, with the local time as its tooltip.
+export function setTime(element, instant) {
+  setText(element, instant === null ? "" : relative(instant));
+  element.title = instant === null ? "" : clock(instant);
+}
+
+export const timeOf = (instant) => el("time", { datetime: instant, title: clock(instant) }, relative(instant));
+
 export function rate(value) {
   if (value === null) return "–";
   return `${value >= 100 ? Math.round(value).toLocaleString("en") : value.toFixed(1)}/s`;
@@ -116,10 +132,9 @@ export function rate(value) {
 
 export const number = (value) => value.toLocaleString("en");
 export const many = (count, one, more = `${one}s`) => `${number(count)} ${count === 1 ? one : more}`;
-// The gateway counts live jobs no further than this (MOST_COUNTED).
-const MOST_COUNTED = 10_000;
-const atLeast = (count) => (count >= MOST_COUNTED ? "+" : "");
-export const counted = (count) => number(count) + atLeast(count);
+// From here on, counts of live jobs are estimates (estimate_live_stats).
+const ESTIMATED = 10_000;
+export const counted = (count) => (count < ESTIMATED ? number(count) : `~${count.toLocaleString("en", { maximumSignificantDigits: 2 })}`);
 export const manyCounted = (count, one) => `${counted(count)} ${count === 1 ? one : `${one}s`}`;
 export const clock = (instant) => new Date(instant).toLocaleString("sv-SE");
 // An instant as an input of the kind datetime-local has it, and back.
@@ -133,4 +148,8 @@ export function say(text, isBad = false) {
 }
 
 export const jobLink = (id) => el("a", { href: `#job/${id}`, "aria-label": `Show job ${id}` }, String(id));
-export const keyLine = (key) => el("span", { class: "sub" }, key === null ? "" : `key ${key}`);
+export const queueLink = (queue) => el("a", { href: `#queue/${encodeURIComponent(queue)}` }, queue);
+export const keyLink = (queue, key) => el("a", { href: `#key/${encodeURIComponent(queue)}/${encodeURIComponent(key)}` }, key);
+export const keyLine = (queue, key) => (key === null ? null : el("span", { class: "sub" }, "key ", keyLink(queue, key)));
+export const stateBadge = ({ state, resolution }) => el("span", { class: `badge ${resolution ? "" : state}` }, resolution ? `${state}, ${resolution}` : state);
+export const payloadText = (job) => job.preview ?? "(large payload)";

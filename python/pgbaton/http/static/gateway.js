@@ -6,8 +6,9 @@ const token = () => sessionStorage.getItem("token");
 // `isLost`: what was asked for may have been done all the same.
 const failure = (text, isLost) => Object.assign(new Error(text), { isLost });
 
+// Paths are relative, so that the dashboard works under any prefix.
 export async function ask(path, options = {}) {
-  const headers = { ...options.headers };
+  const headers = { ...options.headers, "X-Requested-With": "pgbaton" }; // identifies this origin behind a proxy
   if (token()) headers.Authorization = `Bearer ${token()}`;
   const answer = await fetch(path, { ...options, headers }).catch(() => { throw failure("the gateway cannot be reached", true); });
   if (answer.status === 401) {
@@ -46,7 +47,7 @@ let calls = new Set();
 let queues = null; // null: all
 
 export async function loadRights() {
-  const mine = await askJson("/ui/me");
+  const mine = await askJson("ui/me");
   setNow(mine.at);
   calls = new Set(mine.calls);
   queues = mine.queues === null ? null : new Set(mine.queues);
@@ -64,10 +65,10 @@ let retryIn = 1000;
 export async function live(take) {
   for (;;) {
     try {
-      const answer = await ask("/ui/live");
+      const answer = await ask("ui/live");
       if (!answer.ok) throw new Error((await answer.json()).error);
       await read(answer.body.pipeThrough(new TextDecoderStream()).getReader(), take);
-      connection("lost", "the gateway has ended");
+      connection("lost", "the gateway has stopped");
     } catch (error) {
       connection("lost", `not connected: ${error.message}`);
       if (!$("#login").hidden) return;

@@ -1,7 +1,8 @@
 // Home: what is wrong, then queues that do something; those that do nothing are folded.
-import { $, button, counted, duration, el, keepRows, many, manyCounted, note, now, number, rate, setCount, setText, svg } from "./dom.js";
+import { $, button, counted, duration, el, keepRows, many, manyCounted, note, now, number, queueLink, rate, setCount, setText, svg } from "./dom.js";
 import { isNarrowed, may } from "./gateway.js";
 import { pauseButton } from "./acts.js";
+import { withRelativeTimes } from "./explain.js";
 import { limitsButton, limitWords } from "./limits.js";
 
 const WINDOW = 3600; // seconds that a chart shows at most
@@ -94,10 +95,9 @@ function figures(where, parts) {
 
 function makeQueue(queue) {
   const figure = () => el("span", { class: "figure" });
-  const address = `?${new URLSearchParams({ queue: queue.queue })}#jobs`;
   return el(
     "tr", {},
-    el("th", { scope: "row" }, el("a", { href: address, class: "search" }, queue.queue), el("span", { class: "sub" })),
+    el("th", { scope: "row" }, queueLink(queue.queue), el("span", { class: "sub" })),
     ...DOING.map(() => el("td", { class: "number" })),
     el("td", {}, el("div", {}, makeChart("in", "out"), figure())),
     el("td", {}, el("div", {}, makeChart("age"), figure())),
@@ -132,7 +132,7 @@ function updateQueue(row, queue) {
 }
 
 // Buttons stay the same elements until others are offered.
-function offerActions(where, queue) {
+export function offerActions(where, queue) {
   const pauses = may(queue.is_paused ? "resume_queue" : "pause_queue", queue.queue);
   const limitsIt = limits !== null && may("set_queue_limits", queue.queue);
   const offered = JSON.stringify([pauses, queue.is_paused, limitsIt, queue.policy]);
@@ -142,6 +142,17 @@ function offerActions(where, queue) {
     pauses ? pauseButton(queue.queue, queue.is_paused) : null,
     limitsIt ? limitsButton(queue, () => limits?.get(queue.queue)) : null,
   ].filter(Boolean));
+}
+
+// Blocked keys, dead letters, a paused backlog, a long wait, retries. Each is compared by its order of magnitude,
+// so that rows do not move with every job; ties stay in name order.
+function byTrouble(one, other) {
+  const signs = (queue) => [
+    queue.blocked_keys, queue.dlq, queue.is_paused ? queue.pending : 0, Math.floor((queue.oldest_ready_age ?? 0) / 60),
+    queue.retrying + queue.recovered,
+  ].map((count) => (count === 0 ? 0 : String(count).length));
+  const [first, second] = [signs(one), signs(other)];
+  return second.map((sign, n) => sign - first[n]).find((difference) => difference !== 0) ?? 0;
 }
 
 function isIdle(queue) {
@@ -172,8 +183,8 @@ function fold(queues) {
 
 function troubles(picture) {
   const checks = (picture.health.rows ?? []).filter((check) => check.status !== "ok" && check.check_name !== "failed jobs");
-  if (picture.health.error) checks.push({ status: "warn", check_name: "health", detail: `It cannot be asked: ${picture.health.error}` });
-  const said = (check) => ({ isBad: check.status === "bad", weight: check.status === "bad" ? Infinity : 0, what: check.check_name, text: check.detail, links: [] });
+  if (picture.health.error) checks.push({ status: "warn", check_name: "health", detail: `The check failed: ${picture.health.error}` });
+  const said = (check) => ({ isBad: check.status === "bad", weight: check.status === "bad" ? Infinity : 0, what: check.check_name, text: withRelativeTimes(check.detail), links: [] });
   return [...checks.map(said), ...latest.map(troubleOf).filter(Boolean)].sort((one, other) => other.weight - one.weight);
 }
 
@@ -190,7 +201,7 @@ function troubleOf(queue) {
     if (may("list_dead_jobs", queue.queue)) links.push(["Dead letters", `#dead/${name}`]);
   }
   const line = queue.pending + queue.scheduled + queue.waiting + queue.retrying + queue.recovered;
-  if (queue.is_paused && line > 0) parts.push(`paused, and ${manyCounted(line, "job")} in line`);
+  if (queue.is_paused && line > 0) parts.push(`paused, and ${manyCounted(line, "job")} waiting`);
   if (parts.length === 0) return null;
   return {
     isBad: queue.blocked_keys > 0, weight: queue.blocked_keys * 1e6 + queue.dlq + 1,
@@ -205,7 +216,7 @@ function showTroubles(picture) {
   const shown = showsAll ? found : found.slice(0, SHOWN);
   const list = $("#health");
   const key = JSON.stringify([shown, found.length]);
-  setText($("#fine"), found.length === 0 && !picture.queues.error ? "Nothing is wrong." : "");
+  setText($("#fine"), found.length === 0 && !picture.queues.error ? "No problems." : "");
   if (list.dataset.said === key) return;
   list.dataset.said = key;
   list.replaceChildren(...shown.map((trouble) => el(
@@ -221,11 +232,11 @@ function showTroubles(picture) {
 export function showHome(picture) {
   rememberAll(picture);
   const section = $("#queues");
-  latest = picture.queues.rows ?? [];
+  latest = (picture.queues.rows ?? []).toSorted(byTrouble);
   limits = picture.limits.rows ? new Map(picture.limits.rows.map((limit) => [limit.queue, limit])) : null;
   setCount(section, latest.length);
   const failed = picture.queues.error;
-  const none = isNarrowed() ? "There is no queue that you may look at." : "There is no queue yet.";
+  const none = isNarrowed() ? "You have access to no queue." : "There is no queue yet.";
   note(section, failed ?? (latest.length === 0 ? none : ""), failed !== undefined);
   keepRows($("table", section), latest, (queue) => queue.queue, makeQueue, updateQueue);
   fold(latest);

@@ -1,7 +1,9 @@
 // One job: what it is, why it does not run, how its time went, its attempts, its payload.
-import { $, clock, duration, el, jobLink, now, number, scrolling, setNow, setText, svg, turns } from "./dom.js";
+import { $, duration, el, keyLink, now, number, queueLink, scrolling, setNow, setText, stateBadge, svg, timeOf, turns } from "./dom.js";
 import { askJson, may } from "./gateway.js";
 import { jobButtons, pauseKeyButton } from "./acts.js";
+import { explanation } from "./explain.js";
+import { dependencyGraph } from "./graph.js";
 import { jsonView } from "./json.js";
 import { entryList } from "./lists.js";
 
@@ -10,8 +12,6 @@ const LATER = ["pending", "waiting", "retry", "unknown_retry"];
 const PAUSE = 400; // milliseconds without a further digit: the id is whole
 const turn = turns();
 let shownId = null;
-// The gateway sends no more of either kind (MOST_DEPENDENCIES).
-const MOST_OTHERS = 100;
 
 export async function openJob(id) {
   const where = $("#job-detail");
@@ -21,7 +21,7 @@ export async function openJob(id) {
   shownId = id;
   setText($("#job-title"), `Job ${id}`);
   try {
-    const found = await askJson(`/ui/jobs/${encodeURIComponent(id)}`);
+    const found = await askJson(`ui/jobs/${encodeURIComponent(id)}`);
     const [isPaused, audit] = await Promise.all([keyIsPaused(found.job), auditOf(id, found.job)]);
     if (!isLast()) return;
     setNow(found.at); // a picture may be older: a job that was let run just now would still be later
@@ -37,40 +37,39 @@ export function openAgain() {
 
 async function keyIsPaused(job) {
   if (job.singleton_key === null || !may("list_paused_keys", job.queue)) return false;
-  const keys = await askJson(`/ui/paused?${new URLSearchParams({ queue: job.queue })}`);
+  const keys = await askJson(`ui/paused?${new URLSearchParams({ queue: job.queue })}`);
   return keys.some((key) => key.singleton_key === job.singleton_key);
 }
 
 async function auditOf(id, job) {
   if (!may("list_audit", job.queue)) return [];
-  return (await askJson(`/ui/audit?${new URLSearchParams({ job: id })}`)).rows;
+  return (await askJson(`ui/audit?${new URLSearchParams({ job: id })}`)).rows;
 }
 
 function detail({ job, why, policy, failed_at: failedAt, attempts, dependencies, isPaused, audit }) {
   const headers = Object.entries(job.headers ?? {}).map(([name, value]) => `${name}: ${value}`).join(", ");
   const facts = [
-    ["Queue", job.queue],
-    ["State", job.resolution ? `${job.state}, ${job.resolution}` : job.state],
-    ["Key", job.singleton_key === null ? null : `${job.singleton_key}${job.holds_key ? " (holds it)" : ""}${isPaused ? " (paused)" : ""}`],
+    ["Queue", queueLink(job.queue)],
+    ["State", stateBadge(job)],
+    ["Key", job.singleton_key === null ? null : el("span", {}, keyLink(job.queue, job.singleton_key), job.holds_key ? " (holds it)" : "", isPaused ? " (paused)" : "")],
     ["Type", job.job_type || null],
     ["Tags", job.tags.join(", ") || null],
     ["Priority", String(job.priority)],
     ["Attempts", job.max_attempts === null ? String(job.attempt) : `${job.attempt} of ${job.max_attempts}`],
     ["Progress", job.progress === null ? null : `${job.progress} %${job.current_stage ? `, ${job.current_stage}` : ""}`],
-    ["Own id", job.dedup_id],
+    ["Deduplication id", job.dedup_id],
     ["Headers", headers || null],
   ];
   const list = el("dl");
   for (const [name, value] of facts) {
     if (value !== null) list.append(el("dt", {}, name), el("dd", {}, value));
   }
-  const parts = [why === null ? null : el("p", { class: "why" }, why), actions(job, policy, dependencies, isPaused), list];
+  const parts = [why === null ? null : el("p", { class: "why" }, explanation(why, job.error_message)), actions(job, policy, dependencies, isPaused), list];
   parts.push(el("h3", {}, "Time"), ...timeBar(job, failedAt, attempts));
   parts.push(el("ol", { class: "history" }, ...happenings(job, failedAt)));
-  parts.push(...others(dependencies, "It waits for", (one) => one.job_id === job.id, "waits_for"));
-  parts.push(...others(dependencies, "Jobs that wait for it", (one) => one.job_id !== job.id, "job_id"));
+  parts.push(...dependencyGraph(job, dependencies));
   if (attempts.length > 0) parts.push(el("h3", {}, "Attempts"), attemptList(job, attempts));
-  if (audit.length > 0) parts.push(el("h3", {}, "What was done to it"), entryList(audit));
+  if (audit.length > 0) parts.push(el("h3", {}, "Audit log"), entryList(audit));
   parts.push(el("h3", {}, "Payload"), ...jsonView(job.payload));
   if (job.result !== null) parts.push(el("h3", {}, "Result"), ...jsonView(job.result));
   return parts.filter(Boolean);
@@ -90,26 +89,9 @@ function actions(job, policy, dependencies, isPaused) {
   return buttons.length === 0 ? null : el("p", { class: "tools" }, ...buttons);
 }
 
-// Jobs that it waits for, or waited for, or that wait for it.
-function others(dependencies, title, isMine, id) {
-  const mine = dependencies.filter(isMine);
-  if (mine.length === 0) return [];
-  const words = (one) => [
-    one.queue === null ? "of another queue, or gone" : `of ${one.queue}`,
-    one.resolution ? `${one.state}, ${one.resolution}` : one.state,
-    one.is_settled ? "settled" : null,
-  ].filter(Boolean).join(", ");
-  const more = mine.length >= MOST_OTHERS ? el("p", {}, `These are the first ${number(MOST_OTHERS)}; there may be more.`) : null;
-  return [
-    el("h3", {}, title),
-    el("ul", { class: "others" }, ...mine.map((one) => el("li", {}, jobLink(one[id]), ` ${words(one)}`))),
-    more,
-  ];
-}
-
 // Time -----------------------------------------------------------------------------------------
 
-// What the job did, as [kind, from, to] in milliseconds: it waited for its time, in line, ran, or was between attempts.
+// What the job did, as [kind, from, to] in milliseconds: it scheduled, in line, ran, or was between attempts.
 function stretches(job, failedAt, attempts) {
   const at = (instant) => Date.parse(instant);
   const end = job.finished_at ?? failedAt;
@@ -134,7 +116,7 @@ function stretches(job, failedAt, attempts) {
   return known.filter(([, start, stop]) => stop > start);
 }
 
-const KINDS = { later: "waited for its time", line: "waited in line", ran: "ran", failed: "ran and failed", between: "between attempts" };
+const KINDS = { later: "scheduled", line: "queued", ran: "ran", failed: "ran and failed", between: "between attempts" };
 
 function timeBar(job, failedAt, attempts) {
   const found = stretches(job, failedAt, attempts);
@@ -154,7 +136,7 @@ function timeBar(job, failedAt, attempts) {
   return [bar, el("p", { class: "legend" }, ...legend)];
 }
 
-function attemptList(job, attempts) {
+export function attemptList(job, attempts, opensLatest = true) {
   const list = el("ol", { class: "attempts", reversed: true });
   const latest = attempts.find((attempt) => attempt.error_stack !== null);
   for (const attempt of attempts) {
@@ -162,12 +144,12 @@ function attemptList(job, attempts) {
       ? `after ${duration((Date.parse(attempt.ended_at) - Date.parse(attempt.claimed_at)) / 1000)}` : null;
     const at = attempt.ended_at ?? attempt.claimed_at;
     const by = attempt.worker_id === null ? null : `by ${attempt.worker_id}`;
-    const words = [`${attempt.outcome}`, at === null ? null : clock(at), took, by].filter(Boolean).join(", ");
+    const words = [attempt.outcome, at === null ? null : timeOf(at), took, by].filter(Boolean).flatMap((word) => [", ", word]).slice(1);
     list.append(el(
-      "li", { value: attempt.attempt }, words,
+      "li", { value: attempt.attempt }, ...words,
       attempt.error_message === null ? null : el("p", { class: "error" }, attempt.error_message),
       attempt.error_stack === null ? null
-        : el("details", { open: attempt === latest }, el("summary", {}, "Where it failed"), scrolling(attempt.error_stack, "Stack", { class: "stack" })),
+        : el("details", { open: opensLatest && attempt === latest }, el("summary", {}, "Traceback"), scrolling(attempt.error_stack, "Stack", { class: "stack" })),
     ));
   }
   const left = job.attempt - attempts.length;
@@ -180,17 +162,17 @@ function happenings(job, failedAt) {
   const happened = [
     [job.created_at, "enqueued"],
     [job.last_retry_at === failedAt ? null : job.last_retry_at, `an attempt failed${error}`],
-    [failedAt, `failed for good${error}`],
+    [failedAt, `permanently failed${error}`],
     [job.claimed_at, `claimed${by}, attempt ${job.attempt}`],
     [job.started_at, "started"],
     [job.run_at, Date.parse(job.run_at) > now() ? "will run" : "was due"],
-    [job.state === "active" || job.state === "cancelling" ? job.lease_until : null, "its lease ends"],
-    [job.finished_at, `ended: ${job.resolution ? `${job.state}, ${job.resolution}` : job.state}`],
+    [job.state === "active" || job.state === "cancelling" ? job.lease_until : null, "lease expires"],
+    [job.finished_at, `finished: ${job.resolution ? `${job.state}, ${job.resolution}` : job.state}`],
   ];
   return happened
     .filter(([at]) => at !== null)
     .sort((one, other) => Date.parse(one[0]) - Date.parse(other[0]))
-    .map(([at, what]) => el("li", {}, el("time", { datetime: at }, clock(at)), what));
+    .map(([at, what]) => el("li", {}, timeOf(at), what));
 }
 
 // The id in the header: what is typed is shown after a pause, or at once.

@@ -1,12 +1,14 @@
 // Jobs that fit a filter, which stands in the address, and what is done to all of them.
-import { $, clock, el, fromLocal, jobLink, keepRows, keyLine, note, number, setText, toLocal, turns } from "./dom.js";
+import { $, el, fromLocal, jobLink, keepRows, keyLine, many, note, number, payloadText, queueLink, setText, setTime, stateBadge, toLocal, turns } from "./dom.js";
 import { askJson } from "./gateway.js";
 import { offerBulk } from "./acts.js";
 import { working } from "./asking.js";
+import { showTabs, startTabs } from "./tabs.js";
 
 const PAUSE = 400; // milliseconds without a further change: the form says what is wanted
 const TIMES = ["created_after", "created_before", "ended_after", "ended_before"];
 const PAGE = 50;
+let rows = [];
 let nextAfter = null;
 let filter = new URLSearchParams(); // that of the jobs that are shown: the form may have been changed since
 const turn = turns();
@@ -27,15 +29,18 @@ async function search(after = null) {
   const isLast = turn();
   const wanted = new URLSearchParams(filter);
   if (after !== null) wanted.set("after", after);
-  history.replaceState(null, "", wanted.size ? `?${wanted}#jobs` : `${location.pathname}#jobs`);
+  if (location.hash === "#jobs") history.replaceState(null, "", wanted.size ? `?${wanted}#jobs` : `${location.pathname}#jobs`);
   const section = $("#jobs");
-  const show = (jobs) => keepRows($("table", section), jobs, (job) => job.id, makeFound, updateFound);
+  $("#jobs table").ariaBusy = "true";
+  $("#search-more").disabled = true;
+  showTabs(filter);
+  const folded = [...filter.keys()].filter((name) => name !== "text" && name !== "state").length;
+  setText($("#filters .count"), folded === 0 ? "" : `(${folded} active)`);
   try {
     const found = await lookedFor(wanted, isLast);
     if (!isLast()) return;
-    show(found);
-    const some = found.length === 0 ? "None" : number(found.length);
-    note(section, nextAfter === null ? `${some} here, and no more.` : `${some} so far; go on to look at earlier ones.`);
+    const some = found.length === 0 ? "No jobs" : many(found.length, "job");
+    note(section, nextAfter === null ? `${some} found.` : `${some} found so far; the next page has older ones.`);
   } catch (error) {
     if (!isLast()) return;
     nextAfter = null;
@@ -43,17 +48,19 @@ async function search(after = null) {
     note(section, error.message, true);
   }
   $("#search-more").disabled = nextAfter === null;
+  $("#jobs table").ariaBusy = "false";
   offer();
 }
 
-// A page of jobs. The gateway looks at so many and answers; where few fit it is asked again, until the user stops it.
+// A page of jobs, shown as they are found. Each request scans a bounded part; the user can stop a long search.
 async function lookedFor(wanted, isLast) {
   const found = [];
   const further = new URLSearchParams(wanted);
   await working("Found", null, async () => {
-    const step = await askJson(`/ui/jobs?${further}`);
+    const step = await askJson(`ui/jobs?${further}&limit=${PAGE - found.length}`);
     if (!isLast()) return { done: found.length, more: false };
     found.push(...step.jobs);
+    show(found);
     nextAfter = step.next_after;
     further.set("after", nextAfter);
     return { done: found.length, more: nextAfter !== null && found.length < PAGE };
@@ -61,23 +68,34 @@ async function lookedFor(wanted, isLast) {
   return found;
 }
 
+function show(jobs) {
+  rows = jobs;
+  showJobs();
+  offerSelection();
+}
+
+export const showJobs = () => keepRows($("#jobs table"), rows, (job) => job.id, makeFound, updateFound);
+
 function makeFound(job) {
+  const box = el("input", { type: "checkbox", value: job.id, "aria-label": `Select job ${job.id}` });
   return el(
     "tr", {},
-    el("th", { scope: "row", class: "number" }, jobLink(job.id)),
-    el("td", {}, el("div", {}, job.queue, keyLine(job.singleton_key))),
-    el("td"), el("td", { class: "since" }), el("td", { class: "since" }), el("td", { class: "number" }),
-    el("td", {}, el("div", {}, el("span", { class: "error" }))),
+    el("th", { scope: "row" }, el("span", { class: "pick" }, box, jobLink(job.id))),
+    el("td"),
+    el("td", {}, el("div", {}, queueLink(job.queue), " ", keyLine(job.queue, job.singleton_key))),
+    el("td", {}, job.job_type),
+    el("td", { class: "wide" }, el("div", {}, el("code", { class: "line" }, payloadText(job)), el("span", { class: "error line" }))),
+    el("td", { class: "number" }), el("td", { class: "since" }), el("td", { class: "since" }),
   );
 }
 
 function updateFound(row, job) {
-  const words = [
-    job.resolution === null ? job.state : `${job.state}, ${job.resolution}`,
-    clock(job.created_at), job.ended_at === null ? "" : clock(job.ended_at), number(job.attempt),
-  ];
-  words.forEach((text, n) => setText(row.cells[n + 2], text));
+  const badge = stateBadge(job);
+  if (row.cells[1].textContent !== badge.textContent) row.cells[1].replaceChildren(el("div", {}, badge));
   setText($(".error", row), job.error_message ?? "");
+  setText(row.cells[5], number(job.attempt));
+  setTime(row.cells[6], job.created_at);
+  setTime(row.cells[7], job.ended_at);
 }
 
 // All that match -------------------------------------------------------------------------------
@@ -88,16 +106,27 @@ const ACTIONS = {
   active: ["cancel"], cancelling: [],
 };
 
+const actionsOf = (state) => ACTIONS[state] ?? (ENDED.includes(state) ? ["erase"] : ["reschedule", "prioritize", "cancel", "delete"]);
+const actionsOfAny = (states) => [...new Set(states.flatMap(actionsOf))];
+const boxes = () => [...$("#jobs tbody").querySelectorAll("input")];
+
 // An empty filter is no selection: nothing is offered for all jobs there are.
 function offer() {
-  const state = filter.get("state") ?? "";
-  const actions = ACTIONS[state] ?? (ENDED.includes(state) ? ["erase"] : ["reschedule", "prioritize", "cancel", "delete"]);
-  offerBulk($("#bulk"), "jobs that match", filter, filter.size > 0 ? actions : []);
+  const isOffered = filter.size > 0 && $("#jobs table").ariaBusy === "false" && !boxes().some((box) => box.checked);
+  offerBulk($("#bulk"), "jobs that match", filter, isOffered ? actionsOfAny((filter.get("state") ?? "").split(",")) : []);
 }
 
-// The filter of the address, unless its jobs are shown already: what the form cannot show counts all the same.
+function offerSelection() {
+  const ids = boxes().filter((box) => box.checked).map((box) => box.value);
+  const states = rows.filter((job) => ids.includes(String(job.id))).map((job) => (job.state === "failed" && job.resolution ? "given_up" : job.state));
+  offerBulk($("#selection"), "selected jobs", new URLSearchParams({ ids }), actionsOfAny(states), `${number(ids.length)} selected:`);
+  Object.assign($("#select-all"), { checked: ids.length > 0 && ids.length === rows.length, indeterminate: ids.length > 0 && ids.length < rows.length });
+  offer();
+}
+
+// The filter of the address, unless the form has it already: what the form cannot show counts all the same.
 export function searchOnce() {
-  if ($("#jobs .nothing").textContent) return;
+  if ($("#jobs .nothing").textContent) return searchAgain();
   const given = new URLSearchParams(location.search);
   filter = new URLSearchParams();
   for (const field of $("#search").elements) {
@@ -107,7 +136,8 @@ export function searchOnce() {
     field.value = value !== "" && TIMES.includes(field.name) ? toLocal(value) : value;
     Object.assign(field.dataset, { instant: value, shown: field.value });
   }
-  if (filter.size > 0) search(given.get("after"));
+  if ([...filter.keys()].some((name) => name !== "text" && name !== "state")) $("#filters").open = true;
+  search(given.get("after"));
 }
 
 export const forgetSearch = () => note($("#jobs"), "");
@@ -128,6 +158,8 @@ export function startJobs() {
   const searchNow = () => {
     clearTimeout(timer);
     $("#bulk").hidden = true; // it is about the jobs that are still shown
+    for (const box of boxes()) box.checked = false;
+    $("#selection").hidden = true;
     filter = inForm();
     search();
   };
@@ -140,5 +172,14 @@ export function startJobs() {
     timer = setTimeout(() => { if (isWhole() && inForm().toString() !== filter.toString()) searchNow(); }, PAUSE);
   });
   $("#search").addEventListener("reset", () => setTimeout(searchNow));
+  startTabs((states) => {
+    $("#search-state").value = states;
+    searchNow();
+  });
+  $("#jobs tbody").addEventListener("change", offerSelection);
+  $("#select-all").addEventListener("change", ({ target }) => {
+    for (const box of boxes()) box.checked = target.checked;
+    offerSelection();
+  });
   $("#search-more").addEventListener("click", () => search(nextAfter));
 }

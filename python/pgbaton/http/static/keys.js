@@ -1,7 +1,7 @@
 // Keys that are blocked, and keys that somebody paused.
-import { $, ago, el, jobLink, keepRows, note, now, number, setText, turns } from "./dom.js";
+import { $, ago, counted, el, jobLink, keepRows, keyLink, note, now, number, setText, turns } from "./dom.js";
 import { askJson, may } from "./gateway.js";
-import { jobButtons, pauseKeyButton } from "./acts.js";
+import { jobButtons, offerBulk, pauseKeyButton } from "./acts.js";
 
 const MANY = 1000; // From here on list_blocked_keys may not count all that wait.
 // The gateway sends no more of them (MOST_PAUSED, MOST_BLOCKED_JOBS).
@@ -11,6 +11,7 @@ const MOST_WAITING = 100;
 let places = [""];
 let nextAfter = null;
 let rows = [];
+let queues = [];
 let paused = new Set(); // queue and key
 const turn = turns();
 const nameOf = (key) => `${key.queue}\n${key.singleton_key}`;
@@ -20,7 +21,7 @@ export async function loadBlocked() {
   const section = $("#blocked");
   const wanted = new URLSearchParams({ queue: $("#blocked-queue").value, key: $("#blocked-key").value, after: places.at(-1) });
   try {
-    const found = await askJson(`/ui/blocked?${wanted}`);
+    const found = await askJson(`ui/blocked?${wanted}`);
     if (!isLast()) return;
     if (found.rows.length === 0 && found.next_after === null && places.length > 1) {
       places = [""];
@@ -33,7 +34,9 @@ export async function loadBlocked() {
     [rows, nextAfter] = [[], null];
     note(section, error.message, true);
   }
-  setText($(".count", section), rows.length === 0 ? "" : nextAfter === null && places.length === 1 ? number(rows.length) : `page ${number(places.length)}`);
+  setText($("#blocked-page"), `page ${number(places.length)}`);
+  countBlocked();
+  offerAll();
   $("#blocked-before").disabled = places.length === 1;
   $("#blocked-next").disabled = nextAfter === null;
   showBlocked();
@@ -41,8 +44,26 @@ export async function loadBlocked() {
   await loadBlockedJobs(isLast);
 }
 
+// A list that fits one page gives the total; otherwise it comes from the queues' counts, which know no key filter.
+export function countBlocked(latest = queues) {
+  queues = latest;
+  const chosen = $("#blocked-queue").value;
+  const total = queues.reduce((sum, queue) => sum + (chosen === "" || queue.queue === chosen ? queue.blocked_keys : 0), 0);
+  const isWhole = nextAfter === null && places.length === 1;
+  const count = isWhole ? rows.length : $("#blocked-key").value === "" ? total : 0;
+  setText($("#blocked-title .count"), count === 0 ? "" : counted(count));
+}
+
+// The bulk filter cannot express part of a key, so nothing is offered while the list is filtered by one.
+function offerAll() {
+  const queue = $("#blocked-queue").value;
+  const search = new URLSearchParams({ ...(queue && { queue }), state: "failed", holds_key: true });
+  const isOffered = $("#blocked-key").value === "" && (places.length > 1 || rows.some((key) => key.state === "failed"));
+  offerBulk($("#blocked-bulk"), `dead letters that block a key${queue && ` of ${queue}`}`, search, isOffered ? ["retry", "skip"] : []);
+}
+
 function said() {
-  if (nextAfter !== null && rows.length === 0) return "None here yet: Next looks further.";
+  if (nextAfter !== null && rows.length === 0) return "None found yet. Next continues the search.";
   if (rows.length === 0) return "No key is blocked.";
   return nextAfter === null && places.length > 1 ? "These are the last ones." : "";
 }
@@ -54,7 +75,7 @@ export function showBlocked() {
 function makeBlocked(blocked) {
   return el(
     "tr", {},
-    el("th", { scope: "row" }, blocked.singleton_key, el("span", { class: "sub" }, blocked.queue)),
+    el("th", { scope: "row" }, keyLink(blocked.queue, blocked.singleton_key), el("span", { class: "sub" }, blocked.queue)),
     el("td", { class: "since" }),
     el("td", {}, el("div", {}, el("span", { class: "error" }), el("span", { class: "sub" }))),
     el("td", { class: "number" }),
@@ -69,7 +90,7 @@ function updateBlocked(row, blocked) {
   const isFailed = blocked.state === "failed";
   const next = blocked.next_run_at ? `, runs again ${ago(blocked.next_run_at)}` : "";
   const times = blocked.attempts === 1 ? "once" : `${number(blocked.attempts)} times`;
-  setText($("td .sub", row), isFailed ? `failed for good, tried ${times}` : `tried ${times}${next}`);
+  setText($("td .sub", row), isFailed ? `permanently failed, tried ${times}` : `tried ${times}${next}`);
   setText(row.cells[3], number(blocked.waiting_count) + (blocked.waiting_count >= MANY ? "+" : ""));
   const isPaused = paused.has(nameOf(blocked));
   setText($("th .sub", row), isPaused ? `${blocked.queue} · paused` : blocked.queue);
@@ -97,10 +118,10 @@ function countUpTo(section, rows, most, nothing = "") {
 
 async function loadPaused(isLast) {
   const section = $("#paused");
-  section.hidden = !may("list_paused_keys");
+  section.hidden = $("#blocked").hidden || !may("list_paused_keys");
   if (section.hidden) return;
   try {
-    const found = await askJson(`/ui/paused?${new URLSearchParams({ queue: $("#blocked-queue").value })}`);
+    const found = await askJson(`ui/paused?${new URLSearchParams({ queue: $("#blocked-queue").value })}`);
     if (!isLast()) return;
     paused = new Set(found.map(nameOf));
     showBlocked();
@@ -115,7 +136,7 @@ function makePaused(key) {
   const resume = may("resume_key", key.queue) ? pauseKeyButton(key.queue, key.singleton_key, true) : null;
   return el(
     "tr", {},
-    el("th", { scope: "row" }, key.singleton_key, el("span", { class: "sub" }, key.queue)),
+    el("th", { scope: "row" }, keyLink(key.queue, key.singleton_key), el("span", { class: "sub" }, key.queue)),
     el("td", { class: "since" }),
     el("td", { class: "actions" }, resume),
   );
@@ -127,7 +148,7 @@ async function loadBlockedJobs(isLast) {
   const section = $("#blocked-jobs");
   let found = [];
   try {
-    if (may("blocked_jobs")) found = await askJson(`/ui/blocked_jobs?${new URLSearchParams({ queue: $("#blocked-queue").value })}`);
+    if (may("blocked_jobs")) found = await askJson(`ui/blocked_jobs?${new URLSearchParams({ queue: $("#blocked-queue").value })}`);
     if (!isLast()) return;
     countUpTo(section, found, MOST_WAITING);
   } catch (error) {
@@ -135,12 +156,12 @@ async function loadBlockedJobs(isLast) {
     setText($(".count", section), "");
     note(section, error.message, true);
   }
-  section.hidden = found.length === 0 && !$(".nothing", section).textContent;
+  section.hidden = $("#blocked").hidden || (found.length === 0 && !$(".nothing", section).textContent);
   keepRows($("table", section), found, (job) => `${job.job_id} ${job.waits_for} ${job.state}`, makeBlockedJob, (row, job) => setText(row.cells[1], ago(job.blocked_since)));
 }
 
 function makeBlockedJob(job) {
-  const state = job.state === null ? "not there, or not yours" : job.resolution ? `${job.state}, ${job.resolution}` : job.state;
+  const state = job.state === null ? "deleted or not visible" : job.resolution ? `${job.state}, ${job.resolution}` : job.state;
   const wanted = { queue: job.queue, job_id: job.job_id, waits: true };
   return el(
     "tr", {},
@@ -153,7 +174,11 @@ function makeBlockedJob(job) {
 }
 
 export function startKeys() {
-  const restart = () => { places = [""]; loadBlocked(); };
+  const restart = () => {
+    $("#blocked-bulk").hidden = true; // it is about the keys that are still shown
+    places = [""];
+    loadBlocked();
+  };
   $("#blocked-queue").addEventListener("change", restart);
   $("#blocked-key").addEventListener("input", restart);
   $("#blocked-before").addEventListener("click", () => { places.pop(); loadBlocked(); });

@@ -6,7 +6,7 @@ const HEIGHT = 28;
 export function showLatency(totals) {
   const section = $("#latency");
   const rows = (totals.rows ?? []).filter((total) => sum(total.run_jobs) > 0);
-  note(section, totals.error ?? (rows.length === 0 ? "No job that ended is counted yet." : ""), totals.error !== undefined);
+  note(section, totals.error ?? (rows.length === 0 ? "No finished jobs have been counted yet." : ""), totals.error !== undefined);
   keepRows($("table", section), rows, (total) => total.queue, makeRow, updateRow);
 }
 

@@ -32,7 +32,7 @@ const FIELDS = [
   seconds("keyRateInterval", "key_rate_interval", "This interval of a key, in seconds", ["fifo", "singleton"]),
   count("keyRateBurst", "key_rate_burst", "Of these of a key at once (empty: all of them)", ["fifo", "singleton"], 100),
 ];
-const EXPLAINED = "Over all workers; empty is no limit. What runs may finish. Waits for claims that are under way.";
+const EXPLAINED = "Over all workers; empty is no limit. Running jobs can finish. Saving waits for claims in progress.";
 
 // `limitOf` returns the limits as they are when it is pressed; undefined: none.
 export function limitsButton({ queue, policy }, limitOf) {
@@ -59,7 +59,7 @@ function filledIn(limit) {
   return Object.fromEntries(FIELDS.map(({ name, column }) => [name, String(limit?.[column] ?? "")]));
 }
 
-const setLimits = (queue, given) => askJson(`/${encodeURIComponent(queue)}/api/queue/limits`, {
+const setLimits = (queue, given) => askJson(`./${encodeURIComponent(queue)}/api/queue/limits`, {
   method: "PUT",
   headers: { "Content-Type": "application/json" },
   body: JSON.stringify(Object.fromEntries(Object.entries(given).map(([name, text]) => [name, sent(name, text)]))),

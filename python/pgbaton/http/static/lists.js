@@ -1,5 +1,5 @@
 // Workers, schedules, and the audit.
-import { $, ago, clock, el, jobLink, keepRows, note, number, setCount, setText, turns } from "./dom.js";
+import { $, ago, clock, el, jobLink, keepRows, keyLine, note, number, setCount, setText, setTime, timeOf, turns } from "./dom.js";
 import { askJson, isNarrowed } from "./gateway.js";
 import { scheduleButtons } from "./acts.js";
 
@@ -39,7 +39,7 @@ export async function loadSchedules() {
   const isLast = scheduleTurn();
   const section = $("#schedules");
   try {
-    const rows = await askJson("/ui/schedules");
+    const rows = await askJson("ui/schedules");
     if (!isLast()) return;
     setCount(section, rows.length);
     note(section, rows.length === 0 ? "There is no schedule." : "");
@@ -89,25 +89,25 @@ export async function loadAudit(before = null) {
   const section = $("#audit");
   const wanted = new URLSearchParams({ queue: $("#audit-queue").value, before: before ?? "" });
   try {
-    const found = await askJson(`/ui/audit?${wanted}`);
+    const found = await askJson(`ui/audit?${wanted}`);
     if (!isLast()) return;
     audited = before === null ? found.rows : [...audited, ...found.rows];
     nextBefore = found.next_before;
-    note(section, audited.length === 0 ? "Nothing was done." : "");
+    note(section, audited.length === 0 ? "No entries." : "");
   } catch (error) {
     if (!isLast()) return;
     [audited, nextBefore] = [[], null];
     note(section, error.message, true);
   }
   $("#audit-older").disabled = nextBefore === null;
-  keepRows($("table", section), audited, (entry) => entry.id, makeEntry);
+  keepRows($("table", section), audited, (entry) => entry.id, makeEntry, (row, entry) => setTime(row.cells[0], entry.at));
 }
 
 function makeEntry(entry) {
-  const key = entry.singleton_key === null ? null : el("span", { class: "sub" }, `key ${entry.singleton_key}`);
+  const key = entry.queue === null ? null : keyLine(entry.queue, entry.singleton_key);
   return el(
     "tr", {},
-    el("th", { scope: "row", class: "since" }, clock(entry.at)),
+    el("th", { scope: "row", class: "since" }),
     el("td", {}, entry.actor),
     el("td", {}, entry.action),
     el("td", {}, el("div", {}, entry.queue ?? "", key)),
@@ -118,7 +118,7 @@ function makeEntry(entry) {
 
 // What was done to one job.
 export const entryList = (entries) => el("ol", { class: "history" }, ...entries.map((entry) => el(
-  "li", {}, el("time", { datetime: entry.at }, clock(entry.at)), `${entry.action} by ${entry.actor}${entry.reason ? `: ${entry.reason}` : ""}`,
+  "li", {}, timeOf(entry.at), `${entry.action} by ${entry.actor}${entry.reason ? `: ${entry.reason}` : ""}`,
 )));
 
 export function startLists() {

@@ -3,12 +3,15 @@ import { $, el, setNow, setText } from "./dom.js";
 import { live, loadRights, may } from "./gateway.js";
 import { startAsking } from "./asking.js";
 import { showHome, showPast, startHome } from "./home.js";
-import { loadBlocked, showBlocked, startKeys } from "./keys.js";
+import { countBlocked, loadBlocked, showBlocked, startKeys } from "./keys.js";
 import { countDead, loadDead, showDead, startDead } from "./dead.js";
-import { forgetSearch, searchAgain, searchOnce, startJobs } from "./jobs.js";
+import { forgetSearch, searchAgain, searchOnce, showJobs, startJobs } from "./jobs.js";
 import { openAgain, openJob, startJob } from "./job.js";
 import { loadAudit, loadSchedules, showWorkers, startLists } from "./lists.js";
 import { showLatency } from "./latency.js";
+import { loadKey, openKey, startKey } from "./key.js";
+import { loadQueue, openQueue, showQueue, startQueue } from "./queue.js";
+import { countTabs } from "./tabs.js";
 
 // A view: its sections, the call that it needs, the queue that it may be about, and how it is filled.
 const VIEWS = {
@@ -17,6 +20,8 @@ const VIEWS = {
   dead: { sections: ["dead"], call: "list_dead_jobs", filter: "#dead-queue", load: loadDead },
   jobs: { sections: ["jobs"], call: "find_jobs", load: searchOnce },
   job: { sections: ["job"], call: "find_jobs", open: openJob, load: openAgain },
+  key: { sections: ["key"], call: "find_jobs", open: (_, [queue, ...key]) => openKey(queue, key.join("/")), load: loadKey },
+  queue: { sections: ["queue"], call: "live_stats", open: openQueue, load: loadQueue },
   schedules: { sections: ["schedules"], call: "list_schedules", load: loadSchedules },
   workers: { sections: ["workers"], call: "list_workers" },
   latency: { sections: ["latency"], call: "live_stats" },
@@ -35,11 +40,11 @@ function plain(text) {
 
 function readAddress() {
   const [name, ...rest] = location.hash.slice(1).split("/");
-  return [name in VIEWS ? name : "home", rest.length > 0 ? plain(rest.join("/")) : null];
+  return [Object.hasOwn(VIEWS, name) ? name : "home", rest.length > 0 ? plain(rest.join("/")) : null, rest.map(plain)];
 }
 
 function go() {
-  const [name, about] = readAddress();
+  const [name, about, parts] = readAddress();
   view = name;
   for (const [other, { sections }] of Object.entries(VIEWS)) {
     for (const section of sections) $(`#${section}`).hidden = other !== name;
@@ -51,7 +56,7 @@ function go() {
   if (name !== "job" && document.activeElement !== $("#job-id")) $("#job-id").value = "";
   const { filter, open, load } = VIEWS[name];
   if (filter && about !== null) choose($(filter), about);
-  if (open && about !== null) open(about);
+  if (open && about !== null) open(about, parts);
   else load?.();
 }
 
@@ -89,7 +94,12 @@ function show(picture) {
   showHome(picture);
   showWorkers(picture.workers);
   showLatency(picture.totals);
-  countDead(queues.reduce((sum, queue) => sum + queue.dlq, 0));
+  showQueue(picture);
+  countTabs(picture);
+  countDead(queues);
+  countBlocked(queues);
+  showJobs();
+  if (view === "key") reload();
   showBlocked();
   showDead();
   // Lists are read again when the numbers of what they show have changed.
@@ -162,5 +172,7 @@ startKeys();
 startDead();
 startJobs();
 startJob();
+startKey();
+startQueue();
 startLists();
 start();

@@ -1,0 +1,18 @@
+create or replace function pgbaton._has_key_index()
+returns boolean
+language plpgsql stable
+as $$
+begin
+    return not exists (
+        select from pg_inherits as p
+        where p.inhparent = 'pgbaton.job'::regclass and pg_relation_size(p.inhrelid) > 0 and not exists (
+            select from pg_index as i
+            where i.indrelid = p.inhrelid and i.indisvalid and pg_get_indexdef(i.indexrelid)
+                like '% USING btree (singleton_key, id) WHERE (singleton_key IS NOT NULL)'
+            offset 0
+        )
+    );
+end;
+$$;
+comment on function pgbaton._has_key_index() is
+'Whether each partition of job that has rows has the optional index by key; see docs/finding-jobs.md.';

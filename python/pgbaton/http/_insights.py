@@ -1,0 +1,92 @@
+"""Data for the dashboard's key view, queue view and failure causes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import timedelta
+from typing import Any
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+
+from pgbaton._async.client import AsyncClient
+from pgbaton.http._answers import answer, number, queue_of
+from pgbaton.http._routes import Route
+from pgbaton.http._state import state_of
+from pgbaton.http._watch import for_browser, seen
+
+MAX_ATTEMPTS = 20
+MAX_CAUSES = 50
+PERIODS = {
+    "hour": (timedelta(hours=1), timedelta(minutes=1)),
+    "day": (timedelta(days=1), timedelta(minutes=10)),
+}
+
+
+async def job_rows(client: AsyncClient, job_ids: Sequence[int]) -> list[dict[str, Any]]:
+    """The rows of `list_jobs`, each with the start of its payload as `preview`."""
+    if not job_ids:
+        return []
+    rows = await client.list_jobs(job_ids)
+    previews = {row.id: row.preview for row in await client.preview_payloads(job_ids)}
+    return [for_browser(row) | {"preview": previews.get(row.id)} for row in rows]
+
+
+async def key(request: Request) -> Response:
+    """GET /ui/queues/{queue}/key?key=: the holder with its attempts, and the jobs behind it."""
+    state = state_of(request)
+    client = state.client
+    info = await client.get_key(
+        queue_of(request),
+        request.query_params.get("key", ""),
+        number(request, "limit", 20, 1, 1000),
+    )
+    holder = [] if info.holder_id is None else await job_rows(client, [info.holder_id])
+    attempts = await client.job_attempts(int(holder[0]["id"]), MAX_ATTEMPTS) if holder else []
+    return answer(
+        {
+            "key": for_browser(info),
+            "holder": holder[0] if holder else None,
+            "attempts": for_browser(attempts),
+            "waiting": await job_rows(client, info.waiting_ids),
+            "at": (await state.clock()).isoformat(),
+        }
+    )
+
+
+async def overview(request: Request) -> Response:
+    """GET /ui/queues/{queue}/overview: history, busiest keys, workers and settings."""
+    client = state_of(request).client
+    queue = queue_of(request)
+    period = request.query_params.get("period", "hour")
+    if period not in PERIODS:
+        raise HTTPException(400, f"period is one of {', '.join(PERIODS)}")
+    length, step = PERIODS[period]
+    history = await client.queue_history(queue, length, step)
+    queues = await seen(client.list_queues())  # refused to a role that only monitors
+    found = {
+        "period": length,
+        "step": step,
+        "history": history,
+        "keys": await client.busiest_keys(queue),
+        "workers": await client.list_workers(queue),
+        "settings": next((row for row in queues.get("rows", ()) if row.queue == queue), None),
+    }
+    return answer(for_browser(found))
+
+
+async def causes(request: Request) -> Response:
+    """GET /ui/causes: the most frequent causes among the latest `limit` dead letters."""
+    limit = number(request, "limit", 100_000, 1, 100_000)
+    queue = request.query_params.get("queue") or None
+    rows = await state_of(request).client.failure_causes(queue, limit)
+    jobs = sum(row.jobs for row in rows)
+    return answer({"rows": for_browser(rows[:MAX_CAUSES]), "causes": len(rows), "jobs": jobs})
+
+
+ROUTES = [
+    Route("/ui/queues/{queue}/key", key),
+    Route("/ui/queues/{queue}/overview", overview),
+    Route("/ui/causes", causes),
+]

@@ -1,0 +1,71 @@
+// Time series charts, drawn by uPlot. The caption shows the latest values, or those under the cursor.
+import { clock, el, now, setText } from "./dom.js";
+
+const HEIGHT = 170;
+const color = (name) => () => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`);
+const hourAndMinute = (seconds) => clock(seconds * 1000).slice(11, 16);
+
+// `series` is [{field, label, color}], and `format` turns a value into text. Returns the function that sets the data.
+export function timeChart(where, { title, series, format, isCount = false }) {
+  const values = series.map(() => el("b"));
+  const at = el("span");
+  const canvas = el("div", { class: "plot", role: "img", "aria-label": title });
+  const legend = series.map((one, n) => el("span", { class: `key ${one.color}` }, `${one.label} `, values[n]));
+  where.append(el("figure", {}, el("figcaption", {}, el("h3", {}, title), el("p", { class: "legend" }, ...legend, at)), canvas));
+  let plot = null;
+  let data = [];
+  let range = [0, 1];
+
+  const text = (value) => (value === null || value === undefined ? "–" : format(value));
+  function showValues(index) {
+    values.forEach((value, n) => setText(value, text(data[n + 1].at(index ?? -1))));
+    setText(at, index === null ? "" : `at ${hourAndMinute(data[0][index])}`);
+  }
+
+  function create(uPlot) {
+    const axis = { stroke: color("quiet"), grid: { stroke: color("line"), width: 1 }, ticks: { show: false } };
+    const steps = isCount ? { incrs: [...Array(12).keys()].flatMap((power) => [1, 2, 5].map((step) => step * 10 ** power)) } : {};
+    plot = new uPlot({
+      width: canvas.clientWidth, height: HEIGHT, legend: { show: false }, cursor: { y: false, drag: { x: false } },
+      scales: { x: { range: () => range }, y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] } },
+      axes: [
+        { ...axis, size: 28, space: 70, values: (_, ticks) => ticks.map(hourAndMinute) },
+        { ...axis, ...steps, size: 72, values: (_, ticks) => ticks.map(format) },
+      ],
+      series: [{}, ...series.map((one) => ({ stroke: color(one.color), width: 2, points: { show: false, filter: isolated } }))],
+      hooks: { setCursor: [(chart) => showValues(chart.cursor.idx ?? null)] },
+    }, data, canvas);
+    new ResizeObserver(() => canvas.clientWidth > 0 && plot.setSize({ width: canvas.clientWidth, height: HEIGHT })).observe(canvas);
+    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => plot.redraw());
+  }
+
+  return async (points, period, step) => {
+    data = columns(points, series, step);
+    range = [now() / 1000 - period, now() / 1000];
+    showValues(null);
+    const summary = series.map((one, n) => {
+      const known = data[n + 1].filter((value) => value !== null);
+      return known.length === 0 ? `${one.label}: no data` : `${one.label}: latest ${text(known.at(-1))}, highest ${text(Math.max(...known))}`;
+    });
+    canvas.setAttribute("aria-label", `${title}. ${summary.join("; ")}`);
+    const { default: uPlot } = await import("./uplot.js");
+    if (plot === null) create(uPlot);
+    else plot.setData(data);
+  };
+}
+
+// Values without a neighbour have no line, so they are drawn as dots.
+function isolated(chart, series) {
+  const values = chart.data[series];
+  return [...values.keys()].filter((n) => values[n] !== null && (values[n - 1] ?? values[n + 1] ?? null) === null);
+}
+
+// uPlot's layout: times, then one array for each series. Lines break where no samples were taken.
+function columns(points, series, step) {
+  const rows = points.flatMap((point, n) => {
+    const time = Date.parse(point.at) / 1000;
+    const isAfterGap = n > 0 && time - Date.parse(points[n - 1].at) / 1000 > 3 * step;
+    return [...(isAfterGap ? [[time - step, ...series.map(() => null)]] : []), [time, ...series.map((one) => point[one.field])]];
+  });
+  return [null, ...series].map((_, n) => rows.map((row) => row[n]));
+}

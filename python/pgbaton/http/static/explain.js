@@ -1,0 +1,21 @@
+// Adapts the database's explanations, which are written for psql, to the dashboard.
+import { clock, duration, now, relative } from "./dom.js";
+
+const TIMESTAMP = /\b(at |since |runs not before )?(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d(?:\.\d+)?)([+-]\d\d)(:\d\d)?/g;
+const SQL_ADVICE = /(?<=\.) (?:Call )?pgbaton\.\w+\(.*$|, which pgbaton\.\w+\(\d+\) names/gs;
+
+export const withRelativeTimes = (text) => text.replace(TIMESTAMP, (whole, word, day, time, hours, minutes) => {
+  const instant = `${day}T${time}${hours}${minutes ?? ":00"}`;
+  if (Number.isNaN(Date.parse(instant))) return whole;
+  if (word === undefined) return clock(instant);
+  if (word === "since ") return `for ${duration(Math.max(0, now() - Date.parse(instant)) / 1000)}`;
+  return `${word === "at " ? "" : "runs "}${relative(instant)}`;
+});
+
+// Drops the closing SQL advice, since buttons do the same. The job's own error is left as it is.
+export function explanation(why, error) {
+  const start = error ? why.indexOf(`: ${error}`) : -1;
+  const end = start < 0 ? 0 : start + error.length + 2;
+  const quoted = start < 0 ? "" : withRelativeTimes(why.slice(0, start)) + why.slice(start, end);
+  return quoted + withRelativeTimes(why.slice(end).replace(SQL_ADVICE, ""));
+}

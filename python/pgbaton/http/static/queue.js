@@ -1,0 +1,140 @@
+// One queue: its counts, charts of its history, busiest keys, workers and settings.
+import { $, counted, duration, el, jobLink, keepRows, keyLink, note, number, rate, setText, setTime, stateBadge, turns } from "./dom.js";
+import { askJson } from "./gateway.js";
+import { timeChart } from "./charts.js";
+import { offerActions } from "./home.js";
+import { limitWords } from "./limits.js";
+
+const REFRESH = 10_000; // milliseconds; samples are a minute apart
+const amount = (value) => value.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 });
+const perSecond = (value) => (value < 1 ? `${amount(value)}/s` : rate(value));
+const CHARTS = [
+  { title: "Throughput", format: perSecond, series: [
+    { field: "enqueue_rate", label: "enqueued", color: "in" }, { field: "completion_rate", label: "completed", color: "out" },
+  ] },
+  { title: "Backlog", format: amount, isCount: true, series: [
+    { field: "backlog", label: "ready, waiting or retrying", color: "age" }, { field: "dead_letters", label: "dead letters", color: "bad" },
+  ] },
+  { title: "Failures", format: perSecond, series: [{ field: "failure_rate", label: "failed attempts", color: "bad" }] },
+  { title: "Latency", format: duration, series: [
+    { field: "mean_wait_seconds", label: "mean wait", color: "age" }, { field: "mean_run_seconds", label: "mean run time", color: "out" },
+  ] },
+];
+// A label, the state that it links to, and its count.
+const COUNTS = [
+  ["Ready", "pending", (live) => live.pending], ["Scheduled", "pending", (live) => live.scheduled],
+  ["Waiting", "waiting", (live) => live.waiting], ["Running", "active,cancelling", (live) => live.processing],
+  ["Retrying", "retry,unknown_retry", (live) => live.retrying + live.recovered], ["Dead letters", "failed", (live) => live.dlq],
+];
+const turn = turns();
+let charts = [];
+let queue = null;
+let period = "hour";
+let loadedAt = -Infinity;
+let picture = null;
+
+export function openQueue(name) {
+  queue = name;
+  setText($("#queue-title"), `Queue ${name}`);
+  $("#queue-body").hidden = true;
+  $("#queue-counts").replaceChildren(...COUNTS.map(([label, state]) => el(
+    "li", {}, el("a", { class: "search", href: `?${new URLSearchParams({ queue, state })}#jobs` }, el("b"), " ", label),
+  )), el("li", {}, el("a", { href: `#blocked/${encodeURIComponent(queue)}` }, el("b"), " Blocked keys")));
+  $("#queue-actions").replaceChildren();
+  setText($("#queue-summary"), "");
+  delete $("#queue-actions").dataset.offered;
+  showCounts();
+  return loadQueue();
+}
+
+export function showQueue(latest) {
+  picture = latest;
+  if ($("#queue").hidden) return;
+  showCounts();
+  if (performance.now() - loadedAt > REFRESH) loadQueue();
+}
+
+function showCounts() {
+  const live = picture?.queues.rows?.find((row) => row.queue === queue);
+  if (live === undefined) return;
+  const counts = [...COUNTS.map(([, , count]) => count(live)), live.blocked_keys];
+  $("#queue-counts").querySelectorAll("b").forEach((where, n) => setText(where, counted(counts[n])));
+  const limit = picture.limits.rows?.find((row) => row.queue === queue);
+  setText($("#queue-summary"), [live.policy, live.is_paused && "paused", ...limitWords(limit)].filter(Boolean).join(" · "));
+  offerActions($("#queue-actions"), live);
+}
+
+export async function loadQueue() {
+  if (queue === null) return;
+  const isLast = turn();
+  loadedAt = performance.now();
+  try {
+    const found = await askJson(`ui/queues/${encodeURIComponent(queue)}/overview?period=${period}`);
+    if (!isLast()) return;
+    note($("#queue"), found.history.length < 2 ? "The charts fill as the gateway takes a sample every minute." : "");
+    $("#queue-body").hidden = false;
+    showKeys(found.keys);
+    showWorkers(found.workers);
+    showSettings(found.settings);
+    await Promise.all(charts.map((setData) => setData(found.history, found.period, found.step)));
+  } catch (error) {
+    if (!isLast()) return;
+    $("#queue-body").hidden = true;
+    note($("#queue"), error.message, true);
+  }
+}
+
+function showKeys(keys) {
+  $("#queue-keys p").hidden = keys.length > 0;
+  keepRows(
+    $("#queue-keys table"), keys, (key) => JSON.stringify([queue, key.singleton_key, key.holder_id, key.holder_state]),
+    (key) => el(
+      "tr", {}, el("th", { scope: "row" }, keyLink(queue, key.singleton_key)), el("td", { class: "number" }),
+      el("td", {}, key.holder_id === null ? null : el("div", {}, jobLink(key.holder_id), " ", stateBadge({ state: key.holder_state }))),
+    ),
+    (row, key) => setText(row.cells[1], `${key.waiting_count >= 1000 ? "~" : ""}${number(key.waiting_count)}`),
+  );
+}
+
+function showWorkers(workers) {
+  $("#queue-workers p").hidden = workers.length > 0;
+  keepRows(
+    $("#queue-workers table"), workers, (worker) => worker.worker_id,
+    (worker) => el("tr", {}, el("th", { scope: "row" }, worker.worker_id), el("td", { class: "number" }), el("td", { class: "since" })),
+    (row, worker) => {
+      setText(row.cells[1], number(worker.running_jobs));
+      setTime(row.cells[2], worker.heartbeat_at);
+    },
+  );
+}
+
+function showSettings(settings) {
+  $("#queue-settings").hidden = settings === null;
+  if (settings === null) return;
+  const backoff = settings.retry_backoff ? `, exponential up to ${duration(settings.retry_delay_max)}` : "";
+  const facts = [
+    ["Description", settings.description],
+    ["Policy", settings.policy],
+    ["On permanent failure", settings.policy === "fifo" ? settings.on_exhausted : null],
+    ["Max attempts", settings.max_attempts === null ? "unlimited" : number(settings.max_attempts)],
+    ["Retry delay", settings.backoff_schedule?.map(duration).join(", ") || duration(settings.retry_delay) + backoff],
+    ["Lease", duration(settings.lease)],
+    ["Retention", duration(settings.retention)],
+    ["Dead letter retention", settings.dead_letter_retention === null ? "unlimited" : duration(settings.dead_letter_retention)],
+  ];
+  $("#queue-settings dl").replaceChildren(...facts.flatMap(([name, value]) => (value === null ? [] : [el("dt", {}, name), el("dd", {}, value)])));
+}
+
+export function startQueue() {
+  charts = CHARTS.map((chart) => timeChart($("#queue-charts"), chart));
+  $("#queue-period").addEventListener("click", ({ target }) => {
+    if (!target.value) return;
+    period = target.value;
+    for (const choice of $("#queue-period").children) choice.setAttribute("aria-pressed", String(choice === target));
+    loadQueue();
+  });
+  $("#queue-key").addEventListener("submit", (event) => {
+    event.preventDefault();
+    location.hash = keyLink(queue, $("#queue-key input").value).hash;
+  });
+}

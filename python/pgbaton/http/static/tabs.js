@@ -1,0 +1,41 @@
+// The job list's tabs: one for each group of states, with its count in the chosen queue.
+import { $, counted, el, number, setText } from "./dom.js";
+
+// A label, its states, the part of the picture that counts them, and the fields to add up.
+const TABS = [
+  ["All", ""],
+  ["Pending", "pending", "queues", ["pending", "scheduled"]],
+  ["Waiting", "waiting", "queues", ["waiting"]],
+  ["Running", "active,cancelling", "queues", ["processing"]],
+  ["Retrying", "retry,unknown_retry", "queues", ["retrying", "recovered"]],
+  ["Failed", "failed", "queues", ["dlq"]],
+  ["Completed", "completed", "totals", ["completed"]],
+  ["Cancelled", "stopped,unscheduled,unknown_stopped", "totals", ["stopped", "unscheduled", "unknown_stopped"]],
+];
+let picture = null;
+let filter = new URLSearchParams();
+
+export function startTabs(choose) {
+  $("#tabs").append(...TABS.map(([label, states, part]) => el(
+    "button", { type: "button", onclick: () => choose(states), title: part === "totals" && "The count includes jobs that retention has removed" },
+    label, " ", el("span", { class: "count" }),
+  )));
+}
+
+export function countTabs(latest) {
+  picture = latest;
+  showTabs(filter);
+}
+
+// Counts are known by queue and state only, so any other condition hides them.
+export function showTabs(shown) {
+  filter = shown;
+  const isCounted = [...filter.keys()].every((name) => name === "queue" || name === "state");
+  TABS.forEach(([, states, part, fields], n) => {
+    const tab = $("#tabs").children[n];
+    tab.setAttribute("aria-pressed", String(states === (filter.get("state") ?? "")));
+    const rows = isCounted && picture?.[part]?.rows?.filter((row) => row.queue === (filter.get("queue") ?? row.queue));
+    const sum = rows ? rows.flatMap((row) => fields.map((field) => row[field])).reduce((one, other) => one + other, 0) : null;
+    setText($(".count", tab), sum === null ? "" : (part === "queues" ? counted : number)(sum));
+  });
+}
