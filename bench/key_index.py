@@ -18,7 +18,6 @@ from psycopg.conninfo import make_conninfo
 
 from pgbaton import Client, embedded, install
 
-INDEX = "create index on pgbaton.job (singleton_key, id) where singleton_key is not null"
 BACKLOG = 100_000
 ROUNDS = 15
 JOBS_BY_BATCH = {1: 100, 100: 2000}
@@ -46,8 +45,8 @@ def prepared(server_dsn: str, name: str) -> psycopg.Connection:
     dsn = make_conninfo(server_dsn, dbname=name)
     install.install(dsn)
     conn = psycopg.connect(dsn, autocommit=True)
-    if name == "indexed":
-        conn.execute(INDEX)
+    if name == "plain":
+        conn.execute("drop index pgbaton.job_key_idx")
     client = Client(connection=conn)
     client.create_fifo_queue("work")
     client.create_queue("backlog")

@@ -1,4 +1,7 @@
--- Result types for keys, failure causes and payload previews, and samples for queue history.
+-- An index by key, result types for keys, failure causes and payload previews, and samples for queue history.
+-- locks: job_default
+create index if not exists job_key_idx on pgbaton.job_default (singleton_key, id) where singleton_key is not null;
+
 create type pgbaton.key_info as (
     queue text,
     singleton_key text,

@@ -28,7 +28,6 @@ the payload contains); text (part of the key, type, last message or payload, ign
 created_after, created_before, ended_after, ended_before (instants; a dead letter ended when it failed).
 
 One call looks at about 10,000 ranges of jobs at most, or at about 4,000 jobs when each must be read (for error, cause,
-payload, text, holds_key or time of enqueue), or at 25,000 for a key. Then it returns what it has found so far. In a
-FIFO queue, a search for a key and states other than failed and the final ones uses an index. next_after: pass it as
-after to go on; null: there are no more.
+payload, text, holds_key or time of enqueue). Then it returns what it has found so far. A search for a key uses an
+index. next_after: pass it as after to go on; null: there are no more.
 Raises PB001, 22007 or 22023.';

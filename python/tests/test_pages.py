@@ -256,9 +256,7 @@ def test_the_search_of_the_guide(dsn, conn):
         late, _ = client.enqueue_batch("mail", ["read timeout", "refused"])
         for job in client.claim_job_batch("worker", ["mail"]):
             client.fail_job(job.id, job.payload, job.lease_token)
-    query, index = blocks("docs/finding-jobs.md", "sql")
-    conn.execute(index)
-    assert conn.execute("select pgbaton._has_key_index()").fetchone() == (True,)
+    [query] = blocks("docs/finding-jobs.md", "sql")
     assert conn.execute(query).fetchall() == [(late, "mail", "failed", "read timeout")]
 
 

@@ -45,6 +45,8 @@ with (pages_per_range = 64, autosummarize = on);
 create index job_history_lane_idx on pgbaton.job_history_default (lane_id, finished_at, lo);
 create unique index job_history_day_idx on pgbaton.job_history_default (day, lo);
 create index job_error_failed_at_idx on pgbaton.job_error_default (failed_at);
+-- _find_by_key: the live and finished jobs of a key.
+create index job_key_idx on pgbaton.job_default (singleton_key, id) where singleton_key is not null;
 create index job_error_job_id_idx on pgbaton.job_error (job_id);
 create index schedule_queue_id_idx on pgbaton.schedule (queue_id);
 create index queue_grant_role_name_idx on pgbaton.queue_grant (role_name);

@@ -15,4 +15,4 @@ begin
 end;
 $$;
 comment on function pgbaton._has_key_index() is
-'Whether each partition of job that has rows has the optional index by key; see docs/finding-jobs.md.';
+'Whether each partition of job that has rows has an index by key. Daily partitions have none.';

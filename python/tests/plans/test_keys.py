@@ -3,7 +3,6 @@
 import pytest
 from test_bounds import Counter
 
-INDEX = "create index on pgbaton.job (singleton_key, id) where singleton_key is not null"
 FIND = """select pgbaton.find_jobs('{"queue": "q", "singleton_key": "wanted"%s}', 50, null, %s)"""
 LOOKUPS = [
     "select pgbaton.get_key('q', 'wanted')",
@@ -16,7 +15,6 @@ LOOKUPS = [
 @pytest.mark.parametrize("is_analyzed", [False, True])
 def test_a_key_costs_the_same_among_many_jobs(conn, is_analyzed):
     conn.execute("select pgbaton.create_fifo_queue('q')")
-    conn.execute(INDEX)
     conn.execute("select pgbaton.enqueue_batch('q', '{1,2}', '{wanted,wanted}')")
     conn.execute(
         "select count(*) from pgbaton.enqueue_batch('q', array_fill('1'::jsonb, '{6000}'),"

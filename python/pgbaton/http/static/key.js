@@ -66,7 +66,7 @@ async function refreshEarlier(view, before) {
   await findJobs(view, { limit: PAGE });
 }
 
-// Without the optional index, each request scans a part of the history, so hits are shown as they come, newest first.
+// A request may cover only a part of the history, so hits are shown as they come, newest first.
 async function searchEarlier(view) {
   view.isSearching = true;
   try {
