@@ -118,6 +118,7 @@ class Consumer:
             await self._within_grace(context.spawn(self._unregister()))
         await self._within_grace(context.spawn(self.waiter.listener.close()))
         await self.renewer.spare.close()
+        await context.timer_database.close()
         await context.database.close()
 
     async def _unregister(self) -> None:
@@ -137,5 +138,6 @@ class Consumer:
             if rounds > 1:
                 self.context.log.worker(logging.WARNING, "broken off", "gets no answer: breaks off")
                 self.context.database.break_off()
+                self.context.timer_database.break_off()
                 self.renewer.spare.break_off()
                 self.waiter.listener.break_off()

@@ -31,6 +31,8 @@ class Context:
         self.lifecycle = lifecycle
         self.log = EventLog(settings.worker_id)
         self.database = Database(settings, self.log)
+        self.timer_database = Database(settings, self.log)
+        """Connected only during the calls of timers that have been slow."""
         self.slots = Slots(settings)
         self.threads = Threads(app.hooks.at_thread_end)
         self.wake = lifecycle.add_fetcher()

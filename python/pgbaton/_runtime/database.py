@@ -108,6 +108,11 @@ class Database(OwnConnection):
                     self._log.worker(logging.INFO, "found database", "has its database again")
                 return result
 
+    async def disconnect(self) -> None:
+        """Closes the connection between calls; the next one reconnects."""
+        async with self._in_use:
+            await self.close()
+
     def break_off(self) -> None:
         self._has_given_up = True
         break_off(self._connection)
@@ -118,8 +123,7 @@ class Database(OwnConnection):
         what = "is slower than others each time" if is_tie(error) else "has no database"
         self._log.worker(logging.WARNING, "lost database", f"{what}: {reason}")
         if error.sqlstate == STANDBY:
-            async with self._in_use:
-                await self.close()
+            await self.disconnect()
 
     async def _set_up(self, connection: psycopg.AsyncConnection[Any]) -> None:
         """Leaves no timeout or prepared statement in a session that a pooler lends to others."""

@@ -16,6 +16,8 @@ from pgbaton._runtime.hooks import Timer
 from pgbaton._runtime.patience import passes
 
 MINUTE = 60.0
+SLOW_TIMER = 0.25
+"""Seconds of one call after which a timer moves to its own connection, so claims do not wait."""
 
 
 async def start_timers(context: Context) -> None:
@@ -34,11 +36,16 @@ async def start_timers(context: Context) -> None:
 async def _repeat(context: Context, timer: Timer, seconds: float) -> None:
     database = context.database
     while not await happens(context.lifecycle.stopping, seconds):
+        began = time.monotonic()
         try:
             seconds = await database.retrying(partial(timer, database.client))
         except Exception:
             log.exception("the timer %r failed", timer, extra={"pgbaton_event": "timer"})
             seconds = MINUTE
+        if database is context.timer_database:
+            await database.disconnect()
+        elif time.monotonic() - began > SLOW_TIMER:
+            database = context.timer_database
 
 
 async def maintain(client: AsyncClient, once_a_minute: bool = True) -> float:

@@ -341,6 +341,30 @@ def test_of_many_workers_one_does_the_upkeep_of_a_minute(
             assert minute < len(did) <= minute + 1 + begun_meanwhile
 
 
+def test_jobs_run_during_slow_maintenance(dsn, client, monkeypatch):
+    monkeypatch.setattr(timers, "SLOW_TIMER", 0)
+    monkeypatch.setattr(timers, "seconds_to_maintenance", lambda now: 0.05)
+    calls = []
+
+    async def blocked(self, **options):
+        async with self._pool.connection() as connection:
+            calls.append(connection)
+            if len(calls) == 2:
+                await connection.execute("select pg_advisory_xact_lock(1)")
+        return {}
+
+    monkeypatch.setattr(AsyncClient, "run_maintenance", blocked)
+    worker = Worker(dsn)
+    worker.handler("mail")(lambda job: None)
+    with psycopg.connect(dsn) as holder:
+        holder.execute("select pg_advisory_xact_lock(1)")
+        with running(worker):
+            wait_until(lambda: len(calls) == 2)
+            wait_for_state(client, client.enqueue_job("mail"), "completed")
+            holder.rollback()
+            wait_until(lambda: calls[1].closed)
+
+
 def test_broken_maintenance_stops_no_jobs(own_dsn: str, caplog: pytest.LogCaptureFixture) -> None:
     with psycopg.connect(own_dsn) as admin:
         admin.execute("drop function pgbaton._run_schedules")
