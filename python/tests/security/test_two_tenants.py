@@ -9,11 +9,9 @@ from __future__ import annotations
 
 import itertools
 import json
-import random
 import uuid
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from datetime import date
 from typing import Any
 
 import psycopg
@@ -21,6 +19,7 @@ import pytest
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
 from psycopg.types.json import Jsonb
+from sampling import sampled
 
 ACTIONS = ["enqueue", "work", "operate", "monitor"]
 # Upkeep is for all queues, whoever runs it.
@@ -211,6 +210,7 @@ def values_at(victim: Tenant, offset: dict[str, Any]) -> dict[str, list[Any]]:
         "parts": [2],
         "chunk_no": [1],
         "on_duplicate": ["skip"],
+        "token": ["a guessed result token"],
     }
 
 
@@ -391,7 +391,7 @@ def test_one_learns_and_changes_nothing_of_the_other(
     number: int | None,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    """All of the calls, or a number of them that is drawn anew with each day."""
+    """All of the calls, or a seeded sample."""
     dsn, both = tenants
     own, other = both[attacker], both[victim]
     with psycopg.connect(dsn, autocommit=True) as conn:
@@ -400,7 +400,7 @@ def test_one_learns_and_changes_nothing_of_the_other(
             *calls_of(conn, values_at(other, offset)), *queries(), *inserts(other, own)
         ]  # fmt: skip
         if number:
-            calls = random.Random(date.today().toordinal()).sample(calls, number)  # noqa: S311
+            calls = sampled(calls, number, "tenants")
         attack = Attack(conn, own, other)
         for call in calls:
             attack.make(call, become(own))
