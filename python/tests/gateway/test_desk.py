@@ -478,6 +478,14 @@ def test_a_queue_is_paused_and_resumed(page: Page, client: Client, queue: str) -
     assert not client.live_stats(queue)[0].is_paused
 
 
+def test_home_names_a_queue_with_a_paused_key(page, client, orders):
+    client.pause_key(orders, "slow")
+    warnings = page.get_by_role("list", name="Warnings").get_by_role("listitem")
+    paused = warnings.filter(has_text="jobs in paused keys")
+    expect(paused).to_contain_text(orders)
+    expect(paused).not_to_contain_text("resume_key")
+
+
 def test_a_customer_is_paused(page: Page, client: Client, orders: str) -> None:
     """A key, from one of its jobs or where it is blocked."""
     [job] = client.list_dead_jobs(orders)

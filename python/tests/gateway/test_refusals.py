@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 import pytest
-from browser import Held, go, opened, row, show_job
+from browser import Held, filters, opened, row, show_job
 from playwright.sync_api import Browser, Locator, Page, expect
 from serving import Served
 
@@ -141,7 +141,7 @@ def test_of_limits_of_a_queue_that_is_gone(place: Place) -> None:
     place.answer("Set limits", **{"Run at once": "2"})
     expect(dialog).to_contain_text(f'Not set: queue "{place.queue}" does not exist')
     place.client.create_queue(place.queue)
-    place.answer("Leave it")
+    place.answer("Close")
 
 
 @pytest.mark.parametrize("word", ["Pause key", "Resume key"])
@@ -172,7 +172,7 @@ def test_of_a_schedule_that_is_gone(place: Place, word: str) -> None:
 def test_of_all_that_match(place: Place) -> None:
     place.client.enqueue_job(place.queue)
     page = place.page
-    go(page, "jobs")
+    filters(page)
     page.get_by_label("In queue").fill(place.queue)
     page.get_by_label("State").select_option("pending")
     page.locator("#search").get_by_role("button", name="Search").click()
@@ -191,7 +191,7 @@ def test_of_all_that_match(place: Place) -> None:
     ],
 )
 def test_a_filter_that_makes_no_sense(page: Page, label: str, text: str, words: str) -> None:
-    go(page, "jobs")
+    filters(page)
     page.get_by_label(label).fill(text)
     page.locator("#search").get_by_role("button", name="Search").click()
     note = page.locator("#jobs .nothing")

@@ -181,8 +181,16 @@ function fold(queues) {
 
 // What is wrong --------------------------------------------------------------------------------
 
+// Without what the lines of the queues say: failed jobs and paused queues.
+function remainder(check) {
+  if (check.status === "ok" || check.check_name === "failed jobs") return null;
+  if (check.check_name !== "paused jobs") return check;
+  const keys = /(Queues with jobs in paused keys: .*) Call pgbaton\.resume_key/s.exec(check.detail);
+  return keys && { ...check, detail: keys[1] };
+}
+
 function troubles(picture) {
-  const checks = (picture.health.rows ?? []).filter((check) => check.status !== "ok" && check.check_name !== "failed jobs");
+  const checks = (picture.health.rows ?? []).map(remainder).filter(Boolean);
   if (picture.health.error) checks.push({ status: "warn", check_name: "health", detail: `The check failed: ${picture.health.error}` });
   const said = (check) => ({ isBad: check.status === "bad", weight: check.status === "bad" ? Infinity : 0, what: check.check_name, text: withRelativeTimes(check.detail), links: [] });
   return [...checks.map(said), ...latest.map(troubleOf).filter(Boolean)].sort((one, other) => other.weight - one.weight);
