@@ -29,5 +29,6 @@ created_after, created_before, ended_after, ended_before (instants; a dead lette
 
 One call looks at about 10,000 ranges of jobs at most, or at about 4,000 jobs when each must be read (for error, cause,
 payload, text, holds_key or time of enqueue). Then it returns what it has found so far. A search for a key uses an
-index. next_after: pass it as after to go on; null: there are no more.
+index. With created_after, created_before or ended_before, a call also reads each live span once.
+next_after: pass it as after to go on; null: there are no more.
 Raises PB001, 22007 or 22023.';

@@ -300,8 +300,9 @@ FURTHER = {
         'select * from pgbaton.find_jobs(\'{"payload": {"no": 1}}\')',
         "select count(*) from pgbaton.job",
     ),
-    "find_jobs, days that are not there": Call(
-        'select * from pgbaton.find_jobs(\'{"created_before": "2030-02-01"}\')'
+    "find_jobs, days that are not there": reads(
+        'select * from pgbaton.find_jobs(\'{"created_before": "2030-02-01"}\')',
+        "select 10 + count(*) / 40 from pgbaton.span",  # each live span once, and no history
     ),
     "find_jobs, ids": Call("select * from pgbaton.find_jobs('{\"ids\": [<dead>, <done>]}')"),
     "find_jobs, live jobs of a key": Call(
