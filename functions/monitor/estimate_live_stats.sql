@@ -10,15 +10,23 @@ as $$
 declare
     v_most constant integer := 10000;
     v_now constant timestamptz := pgbaton._now();
-    v_counted constant pgbaton.live_stat[] := array(
-        select l::pgbaton.live_stat from pgbaton._live_stats_up_to(pgbaton._queue_filter(queue, 'monitor'), v_most) as l
-    );
-    v_is_capped constant boolean := exists (
-        select from unnest(v_counted) as l
-        where v_most in (l.pending, l.scheduled, l.waiting, l.retrying, l.recovered, l.dlq, l.blocked_keys)
-    );
+    v_queue_ids constant integer[] := pgbaton._queue_filter(queue, 'monitor');
 begin
     return query
+    with estimated as materialized (
+        select
+            s.queue_id,
+            sum(s.jobs) filter (where s.state = 'pending' and (s.run_at > v_now) is not true) as pending,
+            sum(s.jobs) filter (where s.state = 'pending' and s.run_at > v_now) as scheduled,
+            sum(s.jobs) filter (where s.state = 'waiting') as waiting,
+            count(*) filter (where s.state = 'waiting') as waiting_spans,
+            sum(s.jobs) filter (where s.state = 'retry') as retrying,
+            sum(s.jobs) filter (where s.state = 'unknown_retry') as recovered,
+            sum(s.jobs) filter (where s.state = 'failed') as dlq,
+            sum(s.jobs) filter (where s.state in ('failed', 'retry') and s.held_key is not null) as blocked_keys
+        from pgbaton._span_sample() as s
+        group by s.queue_id
+    )
     select
         l.queue, l.policy, l.is_paused,
         greatest(l.pending, case when l.pending = v_most then e.pending::bigint end),
@@ -31,22 +39,13 @@ begin
         l.oldest_ready_age,
         greatest(l.blocked_keys, case when l.blocked_keys = v_most then e.blocked_keys::bigint end),
         l.longest_block, l.max_retry_count
-    from unnest(v_counted) as l
+    from pgbaton._live_stats_up_to(
+        v_queue_ids, v_most,
+        -- Far above the limit, and from enough pages to be sure of it.
+        array(select n.queue_id from estimated as n where n.waiting >= 4 * v_most and n.waiting_spans >= 2000)
+    ) as l
     inner join pgbaton.queue as q on q.name = l.queue
-    left join (
-        select
-            s.queue_id,
-            sum(s.jobs) filter (where s.state = 'pending' and (s.run_at > v_now) is not true) as pending,
-            sum(s.jobs) filter (where s.state = 'pending' and s.run_at > v_now) as scheduled,
-            sum(s.jobs) filter (where s.state = 'waiting') as waiting,
-            sum(s.jobs) filter (where s.state = 'retry') as retrying,
-            sum(s.jobs) filter (where s.state = 'unknown_retry') as recovered,
-            sum(s.jobs) filter (where s.state = 'failed') as dlq,
-            sum(s.jobs) filter (where s.state in ('failed', 'retry') and s.held_key is not null) as blocked_keys
-        from pgbaton._span_sample() as s
-        where v_is_capped
-        group by s.queue_id
-    ) as e on e.queue_id = q.id
+    left join estimated as e on e.queue_id = q.id
     order by l.queue;
 end;
 $$;

@@ -9,7 +9,7 @@ declare
 begin
     if most is not null then
         perform pgbaton._check_rows('most', most, 1000000);
-        return query select l.* from pgbaton._live_stats_up_to(v_queue_ids, most) as l;
+        return query select l.* from pgbaton._live_stats_up_to(v_queue_ids, most, '{}') as l;
         return;
     end if;
     return query

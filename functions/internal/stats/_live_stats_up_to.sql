@@ -1,4 +1,4 @@
-create or replace function pgbaton._live_stats_up_to(queue_ids integer[], most integer)
+create or replace function pgbaton._live_stats_up_to(queue_ids integer[], most integer, backlogged_ids integer[])
 returns setof pgbaton.live_stat
 language plpgsql stable
 set plan_cache_mode = force_generic_plan
@@ -22,7 +22,8 @@ begin
     )
     select
         q.name, q.policy, q.is_paused,
-        least(r.pending, most)::bigint, least(t.scheduled, most)::bigint, least(w.jobs, most)::bigint,
+        least(r.pending, most)::bigint, least(t.scheduled, most)::bigint,
+        (case when q.id = any (backlogged_ids) then most else least(w.jobs, most) end)::bigint,
         coalesce((select h.jobs from held as h where h.queue_id = q.id), 0),
         least(r.retrying + t.retrying, most)::bigint, least(r.recovered + t.recovered, most)::bigint,
         f.jobs, v_now - n.created_at,
@@ -51,7 +52,7 @@ begin
         from (
             select s.hi - s.lo + 1 as jobs from only pgbaton.span as s
             where s.queue_id = q.id and s.state = 'waiting'
-            limit most
+            limit case when q.id = any (backlogged_ids) then 0 else most end
         ) as s
     ) as w
     cross join lateral (
@@ -95,5 +96,6 @@ begin
     order by q.name;
 end;
 $$;
-comment on function pgbaton._live_stats_up_to(integer[], integer) is
-'What live_stats returns, with a bounded number of rows read for each queue.';
+comment on function pgbaton._live_stats_up_to(integer[], integer, integer[]) is
+'What live_stats returns, with a bounded number of rows read for each queue. backlogged_ids: queues known to have
+at least most waiting jobs, which are not counted because nearly each is on another page.';
