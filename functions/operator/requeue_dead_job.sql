@@ -41,7 +41,7 @@ begin
 end;
 $$;
 comment on function pgbaton.requeue_dead_job(bigint) is
-'Enqueues a failed job anew, at the end of its line and of its key, and returns the new id. The failed one goes to
-history as requeued, and its key goes on. The new job takes over its dedup id. retry_job keeps id and place instead.
+'Enqueues a copy of a failed job at the end of its queue and key, and returns the new id. The copy takes over the dedup
+id. The failed job moves to history as requeued, which unblocks its key. To keep the id and position, use retry_job.
 Raises PB002 (no such job), PB003 (not failed), PB006 (the policy allows no further job of the key, or a later job
 superseded it) or 22004.';

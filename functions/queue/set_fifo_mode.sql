@@ -23,6 +23,7 @@ begin
     end if;
     if enabled then
         perform pgbaton._put_in_order(v_queue);
+        perform pgbaton._refuse_cyclic_order(v_queue);
     else
         perform pgbaton._give_up_order(v_queue, coalesce(force, false));
         if v_queue.is_limited then
@@ -36,9 +37,8 @@ begin
 end;
 $$;
 comment on function pgbaton.set_fifo_mode(text, boolean, boolean) is
-'Turns strict order per key on or off. On: the jobs of the queue stand in line per key in the order of their enqueue,
-and one of each key holds it. Jobs that are running finish side by side, but stand in line when they run again; jobs
-without a key stay unordered. Off: all waiting jobs become claimable, which needs force when there are any. Waits for
-open producers, and reads all live jobs.
-Raises PB001, PB003 (the policy is neither standard nor fifo; off, with a rate of each key), PB008 (off, with waiting
-jobs, without force) or 22004.';
+'Turns strict order per key on or off. On: the jobs of each key are ordered by their enqueue, and the first holds the
+key. Running jobs finish concurrently, but are ordered if they run again; jobs without a key stay unordered. Off: all
+waiting jobs become claimable, which needs force if there are any. Waits for open producers, and reads all live jobs.
+Raises PB001, PB003 (the policy is neither standard nor fifo; off, with a rate per key), PB006 (on, if a job would queue
+behind one that depends on it), PB008 (off, with waiting jobs, without force) or 22004.';

@@ -3,14 +3,9 @@ returns void
 language plpgsql volatile
 as $$
 begin
-    if pg_sequence_last_value('pgbaton.edge_seq') is not null and exists (
-        with recursive upstream as (
-            select job_id as id, false as is_blocker
-            union
-            select b.blocker_id, true from upstream as u cross join lateral pgbaton._blockers_of(u.id) as b
-        )
-        select from upstream as u where u.is_blocker and u.id = job_id
-    ) then
+    if pg_sequence_last_value('pgbaton.edge_seq') is not null
+        and job_id in (select pgbaton._all_blockers_of(array[job_id]))
+    then
         raise exception using
             errcode = 'PB006',
             message = format('the replacement of job %s would queue behind a job that depends on it', replaced_id),
