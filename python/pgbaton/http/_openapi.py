@@ -8,6 +8,7 @@ from typing import Any
 
 from pgbaton.http._queue import (
     CAPACITY,
+    HEADER_SAFE,
     LONGEST,
     LONGEST_WAIT,
     MOST_CAPACITY,
@@ -89,6 +90,7 @@ def schemas() -> dict[str, Schema]:
                 "maxWait": WAIT | {"minimum": 1},
                 "after": many(ID),
                 "onFailed": {"enum": ["wait", "cancel", "run"]},
+                "resultToken": STRING | {"pattern": HEADER_SAFE},
             },
         ),
         "Enqueued": thing({"ok": OK, "id": ID}, {"outcome": STRING}),
@@ -237,6 +239,11 @@ def paths() -> dict[str, Schema]:
                         {"type": "integer", "minimum": 0, "maximum": LONGEST_WAIT},
                         "Seconds to wait until all have ended; default 0.",
                     ),
+                    parameter(
+                        "Result-Token",
+                        STRING | {"pattern": HEADER_SAFE},
+                        "The resultToken of these messages; with it, the producer role is enough.",
+                    ) | {"in": "header"},
                 ],
             )
         },

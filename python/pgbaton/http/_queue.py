@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import AsyncGenerator, Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -28,6 +29,7 @@ from pgbaton.http._hub import worker_name
 from pgbaton.http._routes import Route
 from pgbaton.http._state import Claims, State, state_of
 from pgbaton.models import ClaimedJob, DeadJob, JobOutcome, QueueLimits
+from pgbaton.results import header_of
 
 CAPACITY = 10
 MOST_CAPACITY = 100
@@ -48,7 +50,9 @@ OPTIONS = (
     "maxWait",
     "after",
     "onFailed",
+    "resultToken",
 )
+HEADER_SAFE = "^[!-~]{16,255}$"
 LONGEST = 366 * 86_400_000
 
 
@@ -94,6 +98,8 @@ def arguments(options: dict[str, Any]) -> dict[str, Any]:
                 given["tags"] = [text(*entry) for entry in entries(name, value)]
             case "after":
                 given["after"] = [job_id(text(*entry)) for entry in entries(name, value)]
+            case "resultToken":
+                given["headers"] = header_of(result_token(name, value))
             case "priority":
                 given["priority"] = whole(name, value, 1 - 2**31, 2**31 - 1)
             case _:
@@ -110,6 +116,13 @@ WORDS = {
     "debounce": "debounce",
     "maxWait": "max_wait",
 }
+
+
+def result_token(name: str, value: Any) -> str:
+    """A token that can be sent back in a header."""
+    if not (isinstance(value, str) and re.fullmatch(HEADER_SAFE, value)):
+        raise HTTPException(400, f"{name} is not 16 to 255 ASCII characters without spaces")
+    return value
 
 
 def milliseconds(name: str, value: Any) -> timedelta:
@@ -285,11 +298,18 @@ async def outcomes(request: Request) -> Response:
         raise HTTPException(400, f"there are {len(wanted)} ids: {MOST_OUTCOMES} at most")
     wait = number(request, "wait", 0, 0, LONGEST_WAIT)
     client = state_of(request).client
-    here = {job.id for job in await client.list_jobs(wanted) if job.queue == queue_of(request)}
-    for one in wanted:
-        if one not in here:
-            raise HTTPException(404, f"there is no message {one} in this queue")
-    ended = await client.wait_for_outcomes(wanted, timedelta(seconds=wait))
+    if "Result-Token" in request.headers:
+        token = result_token("Result-Token", request.headers["Result-Token"])
+        for outcome in await client.wait_for_results(wanted, token, timedelta(0)):
+            if outcome.state is None:
+                raise HTTPException(404, f"there is no message {outcome.job_id} with this token")
+        ended = await client.wait_for_results(wanted, token, timedelta(seconds=wait))
+    else:
+        here = {job.id for job in await client.list_jobs(wanted) if job.queue == queue_of(request)}
+        for one in wanted:
+            if one not in here:
+                raise HTTPException(404, f"there is no message {one} in this queue")
+        ended = await client.wait_for_outcomes(wanted, timedelta(seconds=wait))
     return answer([outcome_message(outcome) for outcome in ended])
 
 

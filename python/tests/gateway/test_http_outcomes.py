@@ -180,3 +180,29 @@ def test_needs_the_role_of_a_monitor(guarded: Served, path: str) -> None:
     till = guarded.of("till")
     message_id = till.post(f"{path}/enqueue", {"value": 1})["id"]
     assert till.status("GET", f"{path}/outcomes?id={message_id}") == 403
+
+
+OWN = "0123456789abcdef"
+
+
+@pytest.mark.parametrize("options", [{}, {"dedupId": "d", "onDuplicate": "replace"}])
+def test_a_producer_reads_only_the_results_of_its_token(guarded, client, queue, path, options):
+    till, headers = guarded.of("till"), {"Result-Token": OWN}
+    mine, other, plain = (
+        till.post(f"{path}/enqueue", {"value": 1, "options": given})["id"]
+        for given in ({"resultToken": OWN, **options}, {"resultToken": OWN.upper()}, {})
+    )
+    assert till.get(f"{path}/outcomes?id={mine}", headers=headers) == []
+    for job in client.claim_job_batch("w", [queue]):
+        client.complete_job(job.id, result=job.id, lease_token=job.lease_token)
+    [found] = till.get(f"{path}/outcomes?id={mine}&wait=60", headers=headers)
+    assert (found["state"], found["result"]) == ("completed", int(mine))
+    for foreign in (other, plain, 999_999):
+        assert till.status("GET", f"{path}/outcomes?id={foreign}", headers=headers) == 404
+
+
+@pytest.mark.parametrize("token", ["short", f"{OWN} {OWN}", "x" * 256])
+def test_a_malformed_result_token_is_refused(gateway, path, token):
+    body = {"value": 1, "options": {"resultToken": token}}
+    assert gateway.status("POST", f"{path}/enqueue", json=body) == 400
+    assert gateway.status("GET", f"{path}/outcomes?id=1", headers={"Result-Token": token}) == 400
