@@ -1066,11 +1066,13 @@ def test_no_window_of_a_key_has_more_starts_and_none_starts_later_than_it_may(
             held[job] = token
             starts[key].append(at)
         if policy == "fifo" and len(claimed) < size:
+            # A job that was isolated after lost leases waits until this worker's cohort is done.
             idle = {
                 key
                 for (key,) in db.rows(
                     "select singleton_key from pgbaton.span group by 1"
-                    " having not bool_or(state in ('active', 'cancelling'))"
+                    " having not bool_or(state in ('active', 'cancelling') or (ready"
+                    " and pgbaton._cohort_of(lo) <> pgbaton._held_cohort('w')) is true)"
                 )
             }
             for key in idle:
