@@ -38,7 +38,7 @@ begin
     if v_open is not null then
         raise exception using
             errcode = 'PB003',
-            message = format('job %s is %s, not ended', v_open, pgbaton._state_of(v_open)),
+            message = format('job %s is %s and has not finished', v_open, pgbaton._state_of(v_open)),
             hint = 'Nothing was deleted. Cancel such jobs with pgbaton.cancel_jobs() first.';
     end if;
 
@@ -47,7 +47,7 @@ begin
         raise exception using
             errcode = 'PB003',
             message = format('another job waits for job %s', v_open),
-            hint = format('Nothing was deleted. pgbaton.job_dependencies(%s) names those that wait.', v_open);
+            hint = format('Nothing was deleted. pgbaton.job_dependencies(%s) lists the waiting jobs.', v_open);
     end if;
     v_known := array(
         select distinct a.id from unnest(v_asked) as a (id)

@@ -17,7 +17,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('max_rows is %s, row_offset is %s', max_rows, row_offset),
-            hint = 'Pass numbers from 0 on.';
+            hint = 'Pass non-negative numbers.';
     end if;
     -- Of each queue its latest ones, as the index has them.
     v_spans := array(

@@ -16,8 +16,8 @@ begin
     if after_key is not null and queue is null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = 'after_key without queue',
-            hint = 'A key stands in one queue: name it to go on behind one of its keys.';
+            message = 'after_key requires queue',
+            hint = 'Keys are scoped to their queue. Pass the queue that after_key belongs to.';
     end if;
     return query
     select q.name, f.singleton_key, f.paused_at

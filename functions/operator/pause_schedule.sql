@@ -20,7 +20,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('schedule "%s" does not exist', name),
-            hint = 'pgbaton.list_schedules() shows those there are.';
+            hint = 'pgbaton.list_schedules() shows the existing schedules.';
     end if;
     perform pgbaton._audit(
         'pause_schedule', null, null, null, name || case when paused is false then ' goes on' else '' end

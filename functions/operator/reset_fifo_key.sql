@@ -15,7 +15,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = 'reason is null or empty',
-            hint = 'Say why: the audit keeps it.';
+            hint = 'Pass a reason for the audit log.';
     end if;
     if v_span.lo is null then
         -- Nobody holds it: have the next claim look whether somebody should.
@@ -32,7 +32,7 @@ begin
         raise exception using
             errcode = 'PB003',
             message = format('job %s, which holds key "%s", waits for other jobs', v_span.lo, singleton_key),
-            hint = format('pgbaton.stop_waiting(%L, %s) lets it run all the same.', queue, v_span.lo);
+            hint = format('pgbaton.stop_waiting(%L, %s) lets it run regardless.', queue, v_span.lo);
     else
         perform pgbaton._requeue(
             pgbaton._carve(array[v_span.lo], array['pending', 'retry', 'unknown_retry']::pgbaton.job_state[]),

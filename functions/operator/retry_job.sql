@@ -15,7 +15,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('extra_attempts is %s', coalesce(extra_attempts::text, 'null')),
-            hint = 'Pass how many attempts to grant beyond the limit, 1 as a rule.';
+            hint = 'Pass how many attempts to grant beyond the limit, usually 1.';
     end if;
     v_span := pgbaton._take_one(queue, job_id, array['failed']::pgbaton.job_state[], 'retry_job');
     perform pgbaton._refuse_superseded(v_span, is_in_place => true);
@@ -49,8 +49,8 @@ begin
     if cardinality(pgbaton._put(array[v_span], may_be_refused => true)) > 0 then
         raise exception using
             errcode = 'PB006',
-            message = format('another job of the key of job %s has come to stand where it would be retried', job_id),
-            hint = 'Let that job end first.';
+            message = format('another job of the same key now prevents the retry of job %s', job_id),
+            hint = 'Wait until that job has finished.';
     end if;
     if v_span.state = 'waiting' then
         perform pgbaton._yield_to_retried(v_span.queue_id, v_span.singleton_key);

@@ -20,7 +20,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('schedule "%s" does not exist', name),
-            hint = 'pgbaton.list_schedules() shows those there are.';
+            hint = 'pgbaton.list_schedules() shows the existing schedules.';
     end if;
     v_schedule.next_run_at := pgbaton._now();  -- for the job only
     v_schedule := pgbaton._enqueue_scheduled(v_schedule, pgbaton._now());
@@ -28,7 +28,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('schedule "%s" cannot run: %s', name, v_schedule.last_error),
-            hint = 'Its queue was changed since. Make it again with pgbaton.create_schedule().';
+            hint = 'Its queue has changed. Recreate the schedule with pgbaton.create_schedule().';
     end if;
     update pgbaton.schedule as s
     set last_run_at = v_schedule.last_run_at, last_job_id = v_schedule.last_job_id, last_error = null

@@ -18,7 +18,7 @@ begin
         raise exception using
             errcode = 'PB003',
             message = format('job %s waits for no other job', job_id),
-            hint = format('pgbaton.why_not_running(%s) says what it is doing.', job_id);
+            hint = format('Call pgbaton.why_not_running(%s) for details.', job_id);
     end if;
     delete from pgbaton.job_wait as w where w.child_id = stop_waiting.job_id;
     perform pgbaton._reschedule(array[v_span], greatest(v_wait.run_at, pgbaton._now()));

@@ -26,11 +26,11 @@ begin
     v_answer := case
         when v_waits is not null then v_waits
         when v_job.state = 'active' then format(
-            'Job %s is running: worker %s claimed it at %s, its lease ends at %s.',
+            'Job %s is running: worker %s claimed it at %s, and its lease expires at %s.',
             job_id, v_job.worker_id, v_job.claimed_at, v_job.lease_until
         )
         when v_job.state = 'cancelling' then format(
-            'Job %s is being cancelled: worker %s has not acknowledged it, its lease ends at %s.',
+            'Job %s is being cancelled: worker %s has not acknowledged it, and its lease expires at %s.',
             job_id, v_job.worker_id, v_job.lease_until
         )
         when v_failed is not null then format(
@@ -39,7 +39,7 @@ begin
             coalesce(v_job.error_message, 'no error message'),
             case
                 when starts_with(v_failed, 'Call') then format(
-                    'Call pgbaton.retry_job(%1$L, %2$s) to run it again or pgbaton.skip_job(%1$L, %2$s) to give it up',
+                    'Call pgbaton.retry_job(%1$L, %2$s) to run it again or pgbaton.skip_job(%1$L, %2$s) to discard it',
                     v_job.queue, job_id
                 )
                 else rtrim(v_failed, '.')
@@ -47,7 +47,7 @@ begin
             case when v_job.holds_key then format('; key "%s" waits for it', v_job.singleton_key) else '' end
         )
         when v_job.finished_at is not null then format(
-            'Job %s has ended: %s%s at %s.',
+            'Job %s has finished: %s%s at %s.',
             job_id, v_job.state, coalesce(' and ' || v_job.resolution, ''), v_job.finished_at
         )
         when v_job.state = 'waiting' then pgbaton._why_waiting(v_job, v_queue)
@@ -76,7 +76,7 @@ begin
             where w.heartbeat_at > pgbaton._now() - interval '2 minutes'
                 and (w.queue_ids = '{}' or v_queue.id = any (w.queue_ids))
         ) then format(
-            'Job %s is claimable since %s, but no worker sent a heartbeat in the last two minutes. '
+            'Job %s has been claimable since %s, but no worker sent a heartbeat in the last two minutes. '
             'Start one for queue "%s".',
             job_id, greatest(v_job.run_at, v_job.created_at), v_job.queue
         )
@@ -85,12 +85,12 @@ begin
             where w.heartbeat_at > pgbaton._now() - interval '2 minutes' and w.tags <@ v_job.tags
                 and (w.queue_ids = '{}' or v_queue.id = any (w.queue_ids))
         ) then format(
-            'Job %s is claimable since %s, but no worker that lives asks for its tags %s only. '
-            'Start one with tags among them.',
+            'Job %s has been claimable since %s, but no live worker matches its tags %s. '
+            'Start one that requires only tags from that list.',
             job_id, greatest(v_job.run_at, v_job.created_at), v_job.tags
         )
         else format(
-            'Job %s is claimable since %s: no worker has asked for queue "%s", job type "%s" and tags %s yet.',
+            'Job %s has been claimable since %s: no worker has asked for queue "%s", job type "%s" and tags %s yet.',
             job_id, greatest(v_job.run_at, v_job.created_at), v_job.queue, v_job.job_type, v_job.tags
         )
     end;

@@ -19,8 +19,8 @@ begin
     then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = 'the two phases of retries are not valid',
-            hint = 'Pass from 0 to 10000 retries for each phase, not 0 for both, and fast_min up to fast_max.';
+            message = 'the retry phases are not valid',
+            hint = 'Pass 0 to 10000 retries for each phase, at least 1 in total, and a fast_min of at most fast_max.';
     end if;
     perform pgbaton._check_duration('fast_min', fast_min);
     perform pgbaton._check_duration('fast_max', fast_max);

@@ -27,7 +27,8 @@ begin
     v_old := pgbaton._lock_queue(queue);
     v_new := v_old;
     if policy <> v_old.policy then
-        perform pgbaton._require_no_live_jobs(v_old, 'pgbaton.set_fifo_mode() turns order on and off with jobs in it.');
+        perform pgbaton._require_no_live_jobs(v_old, 'pgbaton.set_fifo_mode() turns ordering on or off for a queue '
+            'that has jobs.');
     end if;
     if policy <> v_old.policy and v_old.is_limited then
         perform pgbaton._drop_key_limit(v_old);

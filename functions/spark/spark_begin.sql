@@ -10,7 +10,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('parts is %s', coalesce(parts::text, 'null')),
-            hint = 'Say in how many partitions the run comes, at least 1.';
+            hint = 'Pass the number of partitions of the run, at least 1.';
     end if;
     perform pgbaton._begin_run(run_id, parts, fingerprint);
 end;

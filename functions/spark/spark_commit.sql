@@ -35,15 +35,15 @@ begin
     elsif num_nulls(attempts, expected) > 0 or array_position(attempts, null) is not null then
         raise exception using
             errcode = 'null_value_not_allowed',
-            message = 'attempts, an entry of it, or expected is null',
-            hint = 'Pass the attempts that count, one for each partition, and how many rows they staged.';
+            message = 'attempts, one of its entries, or expected is null',
+            hint = 'Pass the attempts to commit, one for each partition, and how many rows they staged.';
     elsif exists (
         select from pgbaton.spark_chunk as c where c.attempt = any (attempts) and c.queue_id <> all (v_allowed)
     ) then
         raise exception using
             errcode = 'PB009',
-            message = format('role %s may not enqueue all that these attempts staged', pgbaton._actor()),
-            hint = 'Pass attempts whose rows go into queues of yours.';
+            message = format('role %s may not enqueue all rows that these attempts staged', pgbaton._actor()),
+            hint = 'Pass only attempts whose rows are for queues that you may enqueue into.';
     end if;
     if write_id is not null then
         perform pgbaton._check_key_parts(run_id, attempts);
@@ -154,7 +154,7 @@ begin
                 when expected is null then format('the staged rows of run "%s" are gone', run_id)
                 else format('run "%s" has %s staged rows instead of %s', run_id, v_rows, expected)
             end,
-            hint = 'The server was restarted meanwhile, or the run was aborted: run it again.';
+            hint = 'The server was restarted, or the run was aborted. Run it again.';
     end if;
     delete from pgbaton.spark_chunk as c where c.attempt = any (attempts);
     -- An empty write has no ledger entry: it keeps its opening chunk, so that its commit can be repeated.

@@ -14,7 +14,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('jobs_per_range is %s', coalesce(jobs_per_range::text, 'null')),
-            hint = 'Pass at least 1, or leave it out.';
+            hint = 'Pass at least 1, or omit it.';
     end if;
     return query
     select min(p.lo), max(p.lo), sum(p.jobs)::bigint

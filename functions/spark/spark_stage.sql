@@ -34,7 +34,7 @@ begin
         raise exception using
             errcode = 'null_value_not_allowed',
             message = 'attempt, part or chunk_no is null',
-            hint = 'They say which rows these are: an id for each attempt, and numbers.';
+            hint = 'Pass an id for the attempt, the partition number and the chunk number.';
     end if;
     v_chunk.run_id := run_id;
     v_chunk.write_id := write_id;

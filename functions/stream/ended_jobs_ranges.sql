@@ -20,8 +20,8 @@ begin
     if jobs_per_range < 1 or max_ranges < 1 then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = 'jobs_per_range and max_ranges are at least 1',
-            hint = 'Leave them out.';
+            message = 'jobs_per_range and max_ranges must be at least 1',
+            hint = 'Omit them for the defaults.';
     end if;
     return query
     with ended as (

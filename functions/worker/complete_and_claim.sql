@@ -75,7 +75,7 @@ begin
             raise warning using
                 errcode = sqlstate,
                 message = format('the jobs were completed, but none could be claimed: %s', sqlerrm),
-                hint = 'The next claim says it again.';
+                hint = 'The next claim will raise this error.';
     end;
     if v_ended is not null then
         perform pgbaton._wake_limited(v_ended, cardinality(job_ids));

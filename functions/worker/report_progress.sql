@@ -21,7 +21,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('progress is %s, events_count is %s', progress, events_count),
-            hint = 'progress is a percentage from 0 to 100, events_count is not negative.';
+            hint = 'progress must be from 0 to 100, and events_count must not be negative.';
     end if;
     v_span := pgbaton._hold(job_id, lease_token);
     if v_span.lo is null then

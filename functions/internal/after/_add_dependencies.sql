@@ -23,7 +23,7 @@ begin
                 'job %s waits for job %s of the same call, which was %s', ordinal, v_refused,
                 (outcomes[v_refused]).outcome
             ),
-            hint = 'Nothing was enqueued. Leave both out, or let the key become free first.';
+            hint = 'Nothing was enqueued. Omit both jobs, or wait until the key is free.';
     end if;
     perform pgbaton._require_parents(request.after);
     perform pgbaton._add_edges(

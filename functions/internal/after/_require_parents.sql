@@ -34,7 +34,7 @@ begin
     elsif not pgbaton._is_read_committed() then
         raise exception using
             errcode = 'serialization_failure',
-            message = format('job %s, named by after, is not there in this snapshot', v_missing),
+            message = format('job %s, named by after, is not visible in this snapshot', v_missing),
             hint = 'Run the transaction again.';
     end if;
     select min(coalesce(row_nos[w.ordinal], w.ordinal)) into v_row_no
@@ -42,8 +42,8 @@ begin
     raise exception using
         errcode = 'PB002',
         message = format('job %s, named by after, does not exist%s', v_missing, ' (row ' || v_row_no || ')'),
-        hint = 'It was never committed, its retention is over, or its queue is not yours: whether it completed is not '
-            'known.';
+        hint = 'It was never committed, is past retention, or is in a queue that you cannot access, so its outcome is '
+            'unknown.';
 end;
 $$;
 comment on function pgbaton._require_parents(bigint[], jsonb[], bigint[]) is

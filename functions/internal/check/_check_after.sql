@@ -9,7 +9,7 @@ begin
         or array_position(ordinals, null) is not null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = concat('after holds a null or is no plain list', ' (row ' || row_no || ')'),
+            message = concat('after contains a null or is not a one-dimensional array', ' (row ' || row_no || ')'),
             hint = 'Pass the ids of the jobs that it waits for, ''{}'' for none.';
     end if;
     if on_failed is null or on_failed not in ('wait', 'cancel', 'run') then
@@ -22,7 +22,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = concat('on_failed is given without after', ' (row ' || row_no || ')'),
-            hint = 'It says what becomes of a job when one of those that it waits for does not complete.';
+            hint = 'on_failed decides what happens when a job listed in after does not complete. Pass after as well.';
     end if;
     if coalesce(cardinality(after), 0) + coalesce(cardinality(ordinals), 0) > 100000 then
         raise exception using
@@ -31,7 +31,7 @@ begin
                 'after names %s jobs%s', cardinality(after) + coalesce(cardinality(ordinals), 0),
                 ' (row ' || row_no || ')'
             ),
-            hint = 'A job may wait for 100,000: let some of them wait for parts of it, and the job for these.';
+            hint = 'A job can wait for at most 100,000 jobs. Split them among intermediate jobs and wait for those.';
     end if;
     return array(select distinct a.id from unnest(after) as a (id) order by a.id);
 end;

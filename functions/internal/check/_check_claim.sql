@@ -16,7 +16,7 @@ begin
     if cardinality(job_types) = 0 or array_position(job_types, null) is not null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = 'job_types is empty or holds a null',
+            message = 'job_types is empty or contains a null',
             hint = 'Name the job types to work on, or pass null for all.';
     end if;
     perform pgbaton._check_duration('lease', lease, false);

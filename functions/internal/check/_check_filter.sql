@@ -12,7 +12,7 @@ begin
             errcode = 'invalid_parameter_value',
             message = 'filter is not an object',
             hint = format(
-                'Pass an object with any of the keys %s; {} is without any condition.', array_to_string(names, ', ')
+                'Pass an object with any of the keys %s; {} matches all jobs.', array_to_string(names, ', ')
             );
     end if;
     select k.key into v_unknown from jsonb_object_keys(filter) as k (key) where k.key <> all (names) limit 1;
@@ -38,9 +38,10 @@ begin
     if found then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('filter has %s as %s', filter -> v_wrong, v_wrong),
-            hint = 'tags and states are lists of texts, ids of numbers, extra_attempts is a number from 0 on, payload '
-                'anything, holds_key true or false; the rest are texts.';
+            message = format('filter has the invalid value %s for %s', filter -> v_wrong, v_wrong),
+            hint = 'tags and states are arrays of strings, ids is an array of numbers, extra_attempts is a '
+                'non-negative integer, payload is any JSON value, and holds_key is true or false. '
+                'The rest are strings.';
     end if;
     select s.state into v_wrong from jsonb_array_elements_text(nullif(filter -> 'states', 'null')) as s (state)
     where s.state <> 'given_up' and s.state <> all (enum_range(null::pgbaton.job_state)::text[])

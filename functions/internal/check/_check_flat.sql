@@ -7,7 +7,7 @@ begin
         raise exception using
             errcode = 'array_subscript_error',
             message = format('%s has %s dimensions', name, dimensions),
-            hint = 'Pass a plain list.';
+            hint = 'Pass a one-dimensional array.';
     end if;
 end;
 $$;

@@ -9,14 +9,14 @@ begin
     if jsonb_typeof(headers) <> 'object' or jsonb_path_exists(headers, 'strict $.* ? (@.type() != "string")') then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = 'headers is not an object of texts',
-            hint = 'Pass for example {"traceparent": "00-..."}; what is not a text belongs into the payload.';
+            message = 'headers is not an object of strings',
+            hint = 'Pass for example {"traceparent": "00-..."}, and put values other than strings in the payload.';
     end if;
     if octet_length(headers::text) > 4096 then
         raise exception using
             errcode = 'PB011',
             message = format('headers of %s bytes are above 4 kB', octet_length(headers::text)),
-            hint = 'Put what is large into the payload.';
+            hint = 'Put large values in the payload.';
     end if;
 end;
 $$;

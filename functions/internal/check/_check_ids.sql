@@ -9,7 +9,7 @@ begin
     if job_ids is null or array_position(job_ids, null) is not null then
         raise exception using
             errcode = 'null_value_not_allowed',
-            message = 'job_ids is null or holds a null',
+            message = 'job_ids is null or contains a null',
             hint = 'Pass an array of job ids, ''{}'' for none.';
     end if;
 end;

@@ -22,7 +22,7 @@ begin
     if jobs is null or jsonb_typeof(jobs) <> 'array' or v_other is not null then
         raise exception using
             errcode = case when jobs is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
-            message = 'jobs is not an array of objects' || coalesce(': job ' || v_other || ' is none', ''),
+            message = 'jobs is not an array of objects' || coalesce(': job ' || v_other || ' is invalid', ''),
             hint = 'Pass for example [{"payload": {"order": 1}, "singleton_key": "a"}].';
     end if;
     select k.key, f.kind, f.value, e.ordinal into v_wrong
@@ -51,20 +51,21 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('job %s has the unknown key "%s"', v_wrong.ordinal, v_wrong.key),
-            hint = 'The keys are the parameters of pgbaton.enqueue_job() but queue, and after_ordinals.';
+            hint = 'Valid keys are after_ordinals and the parameters of pgbaton.enqueue_job() except queue.';
     elsif found then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('job %s has %s as %s', v_wrong.ordinal, left(v_wrong.value::text, 60), v_wrong.key),
+            message = format('job %s has the invalid value %s for '
+                '%s', v_wrong.ordinal, left(v_wrong.value::text, 60), v_wrong.key),
             hint = 'Pass ' || case v_wrong.kind
                 when 'integer' then 'a whole number, without quotes.'
                 when 'boolean' then 'true or false.'
-                when 'texts' then 'a list of texts, such as ["a", "b"].'
+                when 'texts' then 'a list of strings, such as ["a", "b"].'
                 when 'durations' then 'a list of durations, such as ["1 second", "1 minute"].'
                 when 'ids' then 'a list of numbers, such as [17, 18].'
-                when 'instant' then 'an instant as text, such as "2030-01-01T00:00:00Z".'
-                when 'duration' then 'a duration as text, such as "90 seconds".'
-                else 'a text, in quotes.'
+                when 'instant' then 'a timestamp string, such as "2030-01-01T00:00:00Z".'
+                when 'duration' then 'a duration string, such as "90 seconds".'
+                else 'a string, in quotes.'
             end;
     end if;
 end;

@@ -28,9 +28,8 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = 'keys_if_undelivered is not a list of key paths'
-                || coalesce(': entry ' || v_other || ' is none', ''),
-            hint = 'Pass a list of at most 100 lists of text, at most 1024 bytes each: [["failed-payments", '
-                '"ord-123"]].';
+                || coalesce(': entry ' || v_other || ' is invalid', ''),
+            hint = 'Pass at most 100 lists of strings, at most 1024 bytes each: [["failed-payments", "ord-123"]].';
     end if;
 end;
 $$;

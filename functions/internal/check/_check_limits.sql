@@ -11,7 +11,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('max_running of %s or key_limit of %s is out of range', max_running, key_limit),
-            hint = 'Pass 1 to 1000, or null for no limit; pgbaton.pause_queue() keeps a queue from starting any.';
+            hint = 'Pass 1 to 1000, or null for no limit. To start no jobs at all, call pgbaton.pause_queue().';
     end if;
     perform pgbaton._check_rate('rate', rate_count, rate_interval, rate_burst, 1000000);
     perform pgbaton._check_rate('key_rate', key_rate_count, key_rate_interval, key_rate_burst, 100);

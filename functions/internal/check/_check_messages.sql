@@ -20,7 +20,7 @@ begin
                 ))
                 else 'an error message is null or empty'
             end,
-            hint = 'Say what went wrong: the operator reads it at night.';
+            hint = 'Pass a non-empty error message.';
     end if;
 end;
 $$;

@@ -7,13 +7,13 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format(
-                '%s is no argument of %s', case when run_at is null then 'priority' else 'run_at' end, action
+                '%s does not apply to the action %s', case when run_at is null then 'priority' else 'run_at' end, action
             ),
             hint = 'run_at is for reschedule, priority for prioritize.';
     elsif action = 'prioritize' and priority is null and dry_run is not true then
         raise exception using
             errcode = 'null_value_not_allowed',
-            message = 'prioritize has no priority',
+            message = 'prioritize requires a priority',
             hint = 'Pass a number; larger is claimed first.';
     elsif action = 'reschedule' then
         return greatest(pgbaton._check_run_at(run_at, null), pgbaton._now());

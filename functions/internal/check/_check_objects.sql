@@ -13,7 +13,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = case
-                when v_bad = list or jsonb_typeof(v_bad) <> 'object' then format('%s is no array of objects', name)
+                when v_bad = list or jsonb_typeof(v_bad) <> 'object' then format('%s is not an array of objects', name)
                 else format('%s has the unknown field "%s"', name, (
                     select left(min(k.key), 100) from jsonb_object_keys(v_bad - fields) as k (key)
                 ))

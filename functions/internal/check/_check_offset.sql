@@ -17,7 +17,7 @@ begin
     ) then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('%s is %s, which is no offset', name, value),
+            message = format('%s is %s, which is not a valid offset', name, value),
             hint = 'Pass an offset of pgbaton.ended_jobs_offset(), or {} for the beginning.';
     end if;
     v_xid := (value ->> 'xid')::bigint;
@@ -25,12 +25,12 @@ begin
         raise exception using
             errcode = 'object_not_in_prerequisite_state',
             message = format('%s is ahead of this server, whose next transaction is %s', name, v_next),
-            hint = 'It belongs to another server, or this one was restored from a dump: start the stream anew.';
+            hint = 'The offset is from another server, or this server was restored from a dump. Restart the stream.';
     elsif v_xid < v_next - 4294967295 then
         raise exception using
             errcode = 'object_not_in_prerequisite_state',
             message = format('%s is more than 2^32 transactions old', name),
-            hint = 'Whether a job ended before or after it cannot be told any more: start the stream anew.';
+            hint = 'Jobs can no longer be compared with this offset. Restart the stream.';
     end if;
 end;
 $$;

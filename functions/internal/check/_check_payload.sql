@@ -12,7 +12,7 @@ begin
         raise exception using
             errcode = 'null_value_not_allowed',
             message = name || ' is null',
-            hint = concat('Pass a JSON value; leave it out for {}.', ' It is row ' || row_no || '.');
+            hint = concat('Pass a JSON value, or omit it for {}.', ' It is row ' || row_no || '.');
     end if;
     if pgbaton._fits(payload) then
         return;
@@ -22,7 +22,7 @@ begin
         v_problem := 'is nested deeper than 500 levels';
     elsif jsonb_path_exists(payload, '$.** ? (@ >= 1e4000 || @ <= -1e4000)') then
         v_problem := 'has a number of more than 4000 digits';
-        v_hint := 'Pass such a number as a text: many JSON parsers cannot read it.';
+        v_hint := 'Pass the number as a string: many JSON parsers cannot read it.';
     else
         v_problem := 'is above 16 MB as text, with its escapes and every digit of its numbers';
     end if;

@@ -6,20 +6,20 @@ begin
     if count is null and burst is not null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = 'a burst without a rate',
+            message = format('%1$s_burst requires %1$s_count and %1$s_interval', prefix),
             hint = format('Pass %s_burst only together with %s_count and %s_interval.', prefix, prefix, prefix);
     end if;
     if num_nonnulls(count, per) = 1 then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('a part of the %s is missing', replace(prefix, '_', ' ')),
+            message = format('only one of %1$s_count and %1$s_interval is given', prefix),
             hint = format('Pass %s_count and %s_interval together, or neither.', prefix, prefix);
     end if;
     if count not between 1 and most then
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('%s_count of %s is out of range', prefix, count),
-            hint = format('Pass 1 to %s, or null for no rate.', most);
+            hint = format('Pass 1 to %s, or null for no rate limit.', most);
     end if;
     if per <= '0' or per > '31 days' then
         raise exception using
@@ -30,7 +30,7 @@ begin
     if burst not between 1 and count or count % burst <> 0 then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('a %s of %s has no bursts of %s', replace(prefix, '_', ' '), count, burst),
+            message = format('%1$s_burst of %2$s is not a positive divisor of %3$s', prefix, burst, count),
             hint = format('Pass a number that divides %s_count, so that bursts fill the interval evenly.', prefix);
     end if;
 end;

@@ -8,8 +8,8 @@ begin
     ) then
         raise exception using
             errcode = 'object_not_in_prerequisite_state',
-            message = format('until is %s, and this transaction does not see all that ended before', until),
-            hint = 'It began earlier, or reads from a replica that is behind: read again in a new transaction.';
+            message = format('until is %s, which is ahead of the snapshot of this transaction', until),
+            hint = 'The transaction began earlier, or reads from a lagging replica. Read again in a new transaction.';
     end if;
 end;
 $$;

@@ -13,7 +13,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('run_at is %s', run_at),
-            hint = 'Pass an instant of the years 1 to 9999, or null for at once.';
+            hint = 'Pass a timestamp in the years 1 to 9999, or null to run immediately.';
     end if;
     perform pgbaton._check_duration('delay', delay);
     return coalesce(run_at, pgbaton._after(pgbaton._now(), delay));

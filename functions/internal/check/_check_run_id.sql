@@ -7,7 +7,7 @@ begin
         raise exception using
             errcode = 'null_value_not_allowed',
             message = 'run_id is null',
-            hint = 'Name the run: what is sent again under the same name is enqueued once.';
+            hint = 'Pass a run_id. Data that is sent again with the same run_id is enqueued only once.';
     elsif run_id = '' or octet_length(run_id) > 1024 then
         raise exception using
             errcode = 'invalid_parameter_value',

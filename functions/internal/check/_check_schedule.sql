@@ -13,7 +13,7 @@ begin
     if cardinality(backoff_schedule) = 0 or array_position(backoff_schedule, null) is not null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = 'backoff_schedule is empty or holds a null',
+            message = 'backoff_schedule is empty or contains a null',
             hint = 'Pass the wait before each retry, or null for none.';
     end if;
     if cardinality(backoff_schedule) > 20000 then

@@ -9,7 +9,7 @@ begin
                 when worker_id is null then 'null_value_not_allowed' else 'invalid_parameter_value'
             end,
             message = 'worker_id is null, empty or longer than 255 bytes',
-            hint = 'Give each worker a name of its own, for example host and process id.';
+            hint = 'Give each worker a unique name, for example its host and process id.';
     end if;
 end;
 $$;

@@ -12,7 +12,7 @@ begin
     if tags is null or array_position(tags, null) is not null then
         raise exception using
             errcode = 'null_value_not_allowed',
-            message = 'tags is null or holds a null',
+            message = 'tags is null or contains a null',
             hint = 'Pass an array of labels, ''{}'' for none.';
     end if;
     if exists (select from unnest(tags) as t (tag) where t.tag = '' or octet_length(t.tag) > 255) then

@@ -6,14 +6,17 @@ begin
     if key_limit is not null and queue.policy <> 'singleton' then
         raise exception using
             errcode = 'PB003',
-            message = format('queue "%s" has the policy %s, which has no key_limit', queue.name, queue.policy),
-            hint = 'It is for queues of policy singleton: of each key one job runs at a time, or key_limit of them.';
+            message = format('queue "%s" has the policy %s, which does not support '
+                'key_limit', queue.name, queue.policy),
+            hint = 'key_limit requires the policy singleton, where it sets how many jobs of a key may run '
+                'concurrently.';
     end if;
     if key_rate_count is not null and queue.policy not in ('fifo', 'singleton') then
         raise exception using
             errcode = 'PB003',
-            message = format('queue "%s" has the policy %s, which has no rate of each key', queue.name, queue.policy),
-            hint = 'It is for queues of policy fifo or singleton, whose keys run their jobs one after the other.';
+            message = format('queue "%s" has the policy %s, which does not support per-key rate '
+                'limits', queue.name, queue.policy),
+            hint = 'Per-key rate limits require the policy fifo or singleton.';
     end if;
 end;
 $$;

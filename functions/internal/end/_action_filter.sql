@@ -16,7 +16,7 @@ begin
     if v_possible is null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('the action is %L', action),
+            message = format('action %L is unknown', action),
             hint = 'The actions are retry, skip, requeue, reschedule, prioritize, cancel, delete and erase.';
     end if;
     -- An empty list, or object, fits all jobs as no filter does.
@@ -28,8 +28,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = 'the filter is empty',
-            hint = 'Say at least in which queue, for example {"queue": "mail"}, or which states: {"states": '
-                '["failed"]}.';
+            hint = 'Pass at least one condition, for example {"queue": "mail"} or {"states": ["failed"]}.';
     end if;
     v_states := (
         select jsonb_agg(s.state) from jsonb_array_elements(v_possible) as s (state)

@@ -35,24 +35,25 @@ begin
         return format('Job %s waited for jobs that have finished: the next claim releases it.', job_id);
     elsif v_parent.verdict is null then
         return format(
-            'Job %1$s waits for job %2$s, which is in none of your queues. pgbaton.stop_waiting(%3$L, %1$s) lets it '
-            'run regardless.', job_id, v_parent.id, v_queue
+            'Job %1$s waits for job %2$s, which is in a queue that you cannot access. '
+            'pgbaton.stop_waiting(%3$L, %1$s) lets it run regardless.', job_id, v_parent.id, v_queue
         );
     end if;
     v_span := pgbaton._live_span(v_parent.id);
     return format('Job %s waits for job %s, which %s%s%s.%s',
         job_id, v_parent.id, case when v_wait.on_failed = 'supersede' then 'it supersedes and which ' end,
         case
-            when pgbaton._state_of(v_parent.id) is null then 'is gone and will not complete'
+            when pgbaton._state_of(v_parent.id) is null then 'no longer exists and will not complete'
             when v_span.lo is null and v_parent.verdict <> 'settled'
-                then format('ended as %s and will not complete', pgbaton._state_of(v_parent.id))
+                then format('finished as %s and will not complete', pgbaton._state_of(v_parent.id))
             else format('is %s', pgbaton._state_of(v_parent.id))
         end,
         case when v_parent.open_count > 1 then format(', and for %s more', v_parent.open_count - 1) end,
         case
             when v_parent.verdict = 'cancel' then ' The next claim cancels it.'
             when pgbaton._granted_ids(array[v_parent.id], 'operate') = '{}' then ''
-            when v_parent.verdict <> 'blocked' then format(' pgbaton.why_not_running(%s) says more.', v_parent.id)
+            when v_parent.verdict <> 'blocked' then format(' Call pgbaton.why_not_running(%s) for '
+                'details.', v_parent.id)
             when v_span.lo is not null then ' ' || pgbaton._why_failed(
                 v_span, (select q.name from pgbaton.queue as q where q.id = v_span.queue_id)
             )

@@ -41,7 +41,7 @@ begin
     elsif cardinality(pgbaton._put(array[v_span], queue.policy in ('short', 'stately', 'exclusive'))) > 0 then
         raise exception using
             errcode = 'serialization_failure',
-            message = format('key "%s" of queue "%s" was taken meanwhile', v_key, queue.name),
+            message = format('key "%s" of queue "%s" was taken by a concurrent transaction', v_key, queue.name),
             hint = 'Run the transaction again.';
     end if;
     if (v_is_head or not v_is_in_line)

@@ -43,9 +43,8 @@ begin
             continue when v_parent between 1 and ordinal - 1;
             raise exception using
                 errcode = 'invalid_parameter_value',
-                message = format('after_ordinals names %s', v_parent),
-                hint = 'A job waits for jobs that stand before it in the call, counted from 1: so nothing can wait in '
-                    'a circle.';
+                message = format('after_ordinals contains %s, which is not an earlier job of this call', v_parent),
+                hint = 'Pass positions of earlier jobs in the call, counted from 1. This rules out dependency cycles.';
         end loop;
         if cardinality(request.after) > 0 or cardinality(request.after_ordinals) > 0 then
             request.due_at := 'infinity';

@@ -39,7 +39,7 @@ exception
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('job %s has a value of the wrong type: %s', v_ordinal, sqlerrm),
-            hint = 'The values are those of the parameters of pgbaton.enqueue_job(): numbers, ISO instants, intervals.';
+            hint = 'Use the types of the parameters of pgbaton.enqueue_job(): numbers, ISO timestamps, intervals.';
 end;
 $$;
 comment on function pgbaton._parse_requests(pgbaton.queue, jsonb) is

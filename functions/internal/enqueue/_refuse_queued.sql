@@ -6,10 +6,10 @@ begin
     raise exception using
         errcode = 'PB006',
         message = format(
-            'queue "%s" (%s) has a job of key "%s" already: job %s', queue.name, queue.policy,
+            'queue "%s" (%s) already has a job of key "%s": job %s', queue.name, queue.policy,
             coalesce(singleton_key, ''), job_id
         ),
-        hint = 'Pass on_duplicate => ''skip'' to get that job''s id instead, or enqueue_jobs() to pass such jobs over.';
+        hint = 'Pass on_duplicate => ''skip'' to get that job''s id instead, or use enqueue_jobs() to skip such jobs.';
 end;
 $$;
 comment on function pgbaton._refuse_queued(pgbaton.queue, text, bigint) is

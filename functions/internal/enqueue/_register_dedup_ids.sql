@@ -40,7 +40,7 @@ begin
         raise exception using
             errcode = 'PB006',
             message = format('queue "%s" has a job with dedup_id "%s"', queue.name, v_refused),
-            hint = 'Leave on_duplicate out to get the earlier job''s id as outcome "duplicate".';
+            hint = 'Omit on_duplicate to get the earlier job''s id with the outcome "duplicate".';
     end if;
     return v_is_new;
 end;

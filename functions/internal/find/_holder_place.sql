@@ -13,7 +13,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('after is %L', after),
-            hint = 'Pass the next_after of the call before, with the same queue and key_part.';
+            hint = 'Pass the next_after of the previous call, with the same queue and key_part.';
     end if;
     return row(
         v_parts[1], pgbaton._since(v_parts[2]::bigint), v_parts[3]::integer,

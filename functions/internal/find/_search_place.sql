@@ -18,7 +18,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('after is %L', after),
-            hint = 'Pass the next_after of the call before, with the same filter.';
+            hint = 'Pass the next_after of the previous call, with the same filter.';
     end if;
     return v_place;
 end;

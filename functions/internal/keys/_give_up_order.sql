@@ -13,8 +13,9 @@ begin
     if v_waiting > 0 and not force then
         raise exception using
             errcode = 'PB008',
-            message = format('%s jobs of queue "%s" wait for another one of their key', v_waiting, queue.name),
-            hint = 'Let them run first, or pass force => true to let them run at once.';
+            message = format('%s jobs of queue "%s" are waiting behind another job of their '
+                'key', v_waiting, queue.name),
+            hint = 'Let them run first, or pass force => true to let them run concurrently.';
     end if;
     delete from pgbaton.paused_key as k where k.queue_id = queue.id;
     delete from pgbaton.baton_release as r where r.queue_id = queue.id and r.parent_id is null;

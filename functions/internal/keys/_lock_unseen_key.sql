@@ -18,7 +18,7 @@ begin
             if cardinality(v_held) >= 256 then
                 raise exception using
                     errcode = 'serialization_failure',
-                    message = 'more than 256 keys of this transaction were first used by others since its snapshot',
+                    message = 'more than 256 keys of this transaction were first used by concurrent transactions',
                     hint = 'Run the transaction again, or enqueue under READ COMMITTED.';
             end if;
         end;

@@ -10,8 +10,8 @@ begin
     if v_other is not null then
         raise exception using
             errcode = 'PB006',
-            message = format('job %s of the same key stands where job %s would be retried', v_other, span.lo),
-            hint = format('The queue is %s. Let that job end first.', span.policy);
+            message = format('job %s of the same key prevents the retry of job %s', v_other, span.lo),
+            hint = format('The queue has the policy %s. Wait until that job has finished.', span.policy);
     end if;
 end;
 $$;

@@ -8,14 +8,14 @@ declare
 begin
     if v_holder.lo is null and pgbaton._is_full(queue.id, coalesce(job.singleton_key, '')) then
         return format(
-            'Job %s waits: as many jobs of its key "%s" run as the limit of queue "%s" allows. It starts when one of '
-            'them ends. pgbaton.set_queue_limits(%L, …) changes that.',
+            'Job %s is waiting: its key "%s" has reached the key_limit of queue "%s". It starts when a running job of '
+            'the key finishes. Call pgbaton.set_queue_limits(%L, …) to change the limit.',
             job.id, job.singleton_key, queue.name, queue.name
         );
     elsif v_holder.lo is null then
         return format(
-            'Job %s waits for the baton of key "%s", which nobody holds: '
-            'the next claim passes it on once open producers have ended.',
+            'Job %s waits for the baton of key "%s", which no job holds. '
+            'The next claim passes it on once open producer transactions have finished.',
             job.id, job.singleton_key
         );
     elsif v_holder.lease_until is not null and v_holder.lease_token = (pgbaton._live_span(job.id)).lease_token then

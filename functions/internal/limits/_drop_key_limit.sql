@@ -9,7 +9,7 @@ begin
     ) then
         raise exception using
             errcode = 'PB003',
-            message = format('queue "%s" has limits of its keys, which are for its policy', queue.name),
+            message = format('queue "%s" has per-key limits, which depend on its policy', queue.name),
             hint = 'Call pgbaton.set_queue_limits() without key_limit and key_rate_count first.';
     end if;
     delete from pgbaton.queue_limit as l where l.queue_id = _drop_key_limit.queue.id and l.kind = 'key';

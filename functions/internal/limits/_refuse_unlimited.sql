@@ -5,7 +5,7 @@ as $$
 begin
     raise exception using
         errcode = 'serialization_failure',
-        message = format('queue "%s" got limits while this claim was under way', queue),
+        message = format('limits were set on queue "%s" during this claim', queue),
         hint = 'Claim again.';
 end;
 $$;

@@ -13,20 +13,22 @@ begin
     left join pgbaton.queue_limit as s on s.queue_id = queue.id and s.kind = 'rate';
     return case
         when v_next_start is not null then format(
-            'Job %s is claimable, but the rate of queue "%s", %s in %s, lets none start before %s.',
+            'Job %s is claimable, but queue "%s" has reached its rate limit of %s per %s. '
+            'The next job can start at %s.',
             job_id, queue.name, v_limit.rate_count, v_limit.rate_interval, v_next_start
         )
         else format(
-            'Job %s is claimable, but as many jobs of queue "%s" run as its limit allows, %s: '
-            'it starts when one of them ends%s.', job_id, queue.name, v_limit.max_running,
+            'Job %s is claimable, but queue "%s" has reached its concurrency limit of %s. '
+            'It starts when a running job finishes%s.', job_id, queue.name, v_limit.max_running,
             (
-                select format('; job %s of worker %s runs longest', s.lo, s.worker_id) from pgbaton.held_span as s
+                select format('; job %s of worker %s has been running '
+                    'longest', s.lo, s.worker_id) from pgbaton.held_span as s
                 where s.queue_id = queue.id
                 order by s.claimed_at, s.lo
                 limit 1
             )
         )
-    end || format(' pgbaton.set_queue_limits(%L, …) changes that.', queue.name);
+    end || format(' Call pgbaton.set_queue_limits(%L, …) to change the limit.', queue.name);
 end;
 $$;
 comment on function pgbaton._why_closed(bigint, pgbaton.queue) is

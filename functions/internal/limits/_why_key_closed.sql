@@ -17,8 +17,8 @@ begin
         return null;
     end if;
     return format(
-        'Job %s starts not before %s: of its key "%s", as of each one of queue "%s", %s may start in %s. '
-        'pgbaton.set_queue_limits(%L, …) changes that.',
+        'Job %s can start at %s: its key "%s" in queue "%s" has reached the per-key rate limit of %s per %s. '
+        'Call pgbaton.set_queue_limits(%L, …) to change the limit.',
         job.id, v_limit.opens_at, job.singleton_key, queue.name, v_limit.size, v_limit.refill, queue.name
     );
 end;

@@ -12,7 +12,7 @@ begin
     elsif not pgbaton._is_read_committed() then
         raise exception using
             errcode = 'feature_not_supported',
-            message = 'daily partitions are empty that only a call under READ COMMITTED may drop',
+            message = 'empty daily partitions can be dropped only under READ COMMITTED',
             hint = 'Set default_transaction_isolation for the role that calls run_maintenance().';
     end if;
     -- Sessions of this database but autovacuum, and standbys that send feedback.

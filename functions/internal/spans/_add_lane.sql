@@ -11,7 +11,7 @@ begin
         raise exception using
             errcode = 'null_value_not_allowed',
             message = 'priority or job_type is null',
-            hint = 'Leave them out for the defaults, 100 and ''''.';
+            hint = 'Omit them for the defaults, 100 and ''''.';
     end if;
     perform pgbaton._check_labels(job_type, tags);
     -- Labels, not lanes: several transactions may have made one for the same.
@@ -21,8 +21,8 @@ begin
         raise exception using
             errcode = 'PB010',
             message = format('queue "%s" has its maximum of %s lanes', queue.name, queue.max_lanes),
-            hint = 'Priority, job_type and tags are routing labels: put what differs for each job in the payload, '
-                'or raise max_lanes.';
+            hint = 'Priority, job_type and tags are routing labels. '
+                'Put per-job values in the payload, or raise max_lanes.';
     end if;
 
     insert into pgbaton.lane (queue_id, priority, job_type, tags)

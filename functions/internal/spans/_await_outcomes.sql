@@ -13,7 +13,7 @@ begin
         raise exception using
             errcode = case when max_wait is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
             message = format('max_wait is %s', coalesce(max_wait::text, 'null')),
-            hint = 'Wait for a day at most, and call again.';
+            hint = 'Pass at most 1 day, and call again to wait longer.';
     end if;
     loop
         v_outcomes := case
@@ -24,8 +24,8 @@ begin
         if not pgbaton._is_read_committed() then
             raise exception using
                 errcode = 'object_not_in_prerequisite_state',
-                message = 'jobs that end from now on are not seen in this transaction',
-                hint = 'Wait in a transaction of isolation level read committed.';
+                message = 'this transaction cannot see jobs that finish after its snapshot',
+                hint = 'Wait in a READ COMMITTED transaction.';
         end if;
         v_pause := least(v_pause, v_left);
         perform pg_sleep(v_pause);

@@ -17,25 +17,25 @@ begin
         raise exception using
             errcode = 'PB002',
             message = format('job %s does not exist', job_id),
-            hint = 'It was never committed, its retention is over, or its queue is not yours.';
+            hint = 'It was never committed, is past retention, or is in a queue that you cannot access.';
     elsif v_refusal = 'lease_lost' and is_fenced then
         raise exception using
             errcode = 'PB004',
             message = case
-                when lease_token is null then format('job %s holds a key and the call carries no lease_token', job_id)
-                else format('lease %s does not hold job %s any more', lease_token, job_id)
+                when lease_token is null then format('job %s holds a key, but no lease_token was passed', job_id)
+                else format('lease %s no longer holds job %s', lease_token, job_id)
             end,
             hint = case
                 when lease_token is null then 'Pass the lease_token of the claim: FIFO queues require it.'
                 when (pgbaton._live_span(job_id)).lease_token is not distinct from lease_token
-                    then 'The lease ended. Until somebody else claims the job, it may be completed, failed or stopped.'
-                else 'The lease ended and the job was given to somebody else. Drop the result.'
+                    then 'The lease expired. The job can be completed, failed or stopped until it is claimed again.'
+                else 'The lease expired and the job was reassigned. Discard the result.'
             end;
     end if;
     raise exception using
         errcode = 'PB003',
         message = format('job %s is %s, which %s does not accept', job_id, pgbaton._state_of(job_id), call),
-        hint = format('pgbaton.why_not_running(%s) says what it is doing.', job_id);
+        hint = format('Call pgbaton.why_not_running(%s) for details.', job_id);
 end;
 $$;
 comment on function pgbaton._refuse(bigint, text, boolean, bigint, text) is

@@ -21,7 +21,7 @@ begin
         raise exception using
             errcode = 'PB002',
             message = format('job %s is not in queue "%s"', job_id, queue),
-            hint = 'It is in another queue, was never committed, or its retention is over.';
+            hint = 'It is in another queue, was never committed, or is past retention.';
     end if;
     if job_id is not null then
         v_spans := pgbaton._carve(array[job_id], states);

@@ -10,9 +10,9 @@ begin
     elsif done.origin is distinct from origin or (origin is null and done.fingerprint <> fingerprint) then
         raise exception using
             errcode = 'PB013',
-            message = format('run "%s" was begun with other data', done.run_id),
-            hint = 'Other data, or another list of databases, needs another run_id. A stream that starts over with a '
-                'new checkpoint needs another stream_id.';
+            message = format('run "%s" was started with different data', done.run_id),
+            hint = 'Different data, or a different list of databases, needs a new run_id. '
+                'A stream that restarts with a new checkpoint needs a new stream_id.';
     elsif compare_rows and done.fingerprint <> fingerprint then
         raise exception using
             errcode = 'PB013',

@@ -18,7 +18,8 @@ begin
         raise exception using
             errcode = 'null_value_not_allowed',
             message = 'part or parts is null',
-            hint = 'With run_id, say which partition of how many the row is in: part 0 to parts - 1.';
+            hint = 'With run_id, pass the number of partitions as parts, and the row''s partition (0 to parts - 1) as '
+                'part.';
     elsif part not between 0 and parts - 1 then
         raise exception using
             errcode = 'invalid_parameter_value',

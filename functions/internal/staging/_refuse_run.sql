@@ -6,18 +6,17 @@ begin
     if run.parts = parts then
         raise exception using
             errcode = 'PB013',
-            message = format('run "%s" was begun with other data', run.run_id),
-            hint = 'Other data needs another run_id; a stream that starts over with a new checkpoint, or another '
-                'stream or '
-                'queue, needs another stream_id.';
+            message = format('run "%s" was started with different data', run.run_id),
+            hint = 'Different data needs a new run_id. '
+                'A different stream or queue, or a stream that restarts with a new checkpoint, needs a new stream_id.';
     end if;
     raise exception using
         errcode = 'PB013',
         message = format(
-            'run "%s" comes %s, but was begun %s',
+            'run "%s" is being sent %s, but was started %s',
             run.run_id, pgbaton._parts_text(parts), pgbaton._parts_text(run.parts)
         ),
-        hint = 'Send it again as it was begun; other data needs another run_id.';
+        hint = 'Send it again with the original partitioning. Different data needs a new run_id.';
 end;
 $$;
 comment on function pgbaton._refuse_run(pgbaton.enqueue_run, integer) is

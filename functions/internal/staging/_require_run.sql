@@ -12,8 +12,8 @@ begin
     ) then
         raise exception using
             errcode = 'undefined_object',
-            message = format('there is no run "%s"', run_id),
-            hint = 'Nothing of it was enqueued by you, or it ended more than 30 days ago.';
+            message = format('run "%s" does not exist', run_id),
+            hint = 'You enqueued no part of it, or it finished more than 30 days ago.';
     end if;
     return v_allowed;
 end;

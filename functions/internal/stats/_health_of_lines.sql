@@ -39,7 +39,7 @@ begin
     detail := case
         when not is_warn then format('No job has waited for %s in a queue without workers.', v_first)
         else format(
-            'Jobs wait in queues without workers: %s. Start a worker for each.',
+            'Jobs are waiting in queues without workers: %s. Start a worker for each.',
             pgbaton._first_five(v_lines.alone_names)
         )
     end;
@@ -49,10 +49,10 @@ begin
     is_warn := v_asked is null or coalesce(v_lines.longest > v_bound, false);
     is_bad := false;
     detail := case when v_asked is null then format(
-        'pgbaton.longest_wait is %L, which is no time above zero: 15 minutes count. ',
+        'pgbaton.longest_wait is %L, which is not a positive interval; using 15 minutes. ',
         pgbaton._shortened(current_setting('pgbaton.longest_wait'), 100)
     ) else '' end || case
-        when v_lines.longest is null then 'No job waits for a worker.'
+        when v_lines.longest is null then 'No job is waiting for a worker.'
         when v_lines.longest <= v_bound then format('The oldest claimable job has waited %s.', v_lines.longest)
         else format(
             'Jobs have waited for a worker longer than %s (pgbaton.longest_wait): %s. Add workers, and check that '

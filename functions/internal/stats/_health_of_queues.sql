@@ -29,10 +29,10 @@ begin
     is_warn := v_stale > 0;
     is_bad := false;
     detail := case
-        when v_stale = 0 then 'Each worker that holds jobs sends heartbeats, if it ever did.'
+        when v_stale = 0 then 'No worker that holds jobs has stopped sending heartbeats.'
         else format(
-            'Workers that hold jobs and sent no heartbeat for two minutes: %s. Their jobs come back when the leases '
-            'end; pgbaton.mark_worker_unresponsive() takes them at once.', v_stale
+            'Workers that hold jobs and have sent no heartbeat for two minutes: %s. Their jobs are recovered when the '
+            'leases expire, or immediately by pgbaton.mark_worker_unresponsive().', v_stale
         )
     end;
     return next;
@@ -44,10 +44,10 @@ begin
     is_warn := v_overdue > 0;
     is_bad := false;
     detail := case
-        when v_overdue = 0 then 'No lease ended that nobody took back.'
+        when v_overdue = 0 then 'No expired lease is overdue for recovery.'
         else format(
-            'Jobs that are with workers although their leases ended a minute ago: %s. A claim or '
-            'pgbaton.run_maintenance() takes them back.', v_overdue
+            'Jobs whose leases expired more than a minute ago: %s. '
+            'A claim or pgbaton.run_maintenance() recovers them.', v_overdue
         )
     end;
     return next;
@@ -61,13 +61,13 @@ begin
         or coalesce(v_swept < at - interval '1 hour', false)
         and v_has_work;
     detail := case
-            when v_swept is null then 'There was no upkeep yet.' else format('The last upkeep was at %s.', v_swept)
+            when v_swept is null then 'Maintenance has not run yet.' else format('Maintenance last ran at %s.', v_swept)
         end || case
             when v_failing.steps > 0 then format(
-                ' Steps of it that fail: %s, since %s: %s. The others are done.',
+                ' Failing steps: %s, since %s: %s. The other steps succeeded.',
                 v_failing.steps, v_failing.since, v_failing.names
             )
-            when is_warn then ' Start a worker, or have pgbaton.run_maintenance() called every minute.'
+            when is_warn then ' Start a worker, or call pgbaton.run_maintenance() every minute.'
             else ''
         end;
     return next;
@@ -84,14 +84,14 @@ begin
     is_warn := v_clock.shown is not null;
     is_bad := false;
     detail := case
-        when v_clock.shown is null then 'It was not set back within a day.'
+        when v_clock.shown is null then 'The clock was not set back in the last day.'
         when v_clock.noticed_at > at then format(
-            'It was set back from %s. Leases, retries and schedules of that time wait for it until '
-            'pgbaton.run_maintenance() mends them.', v_clock.noticed_at
+            'The clock was set back from %s. Leases, retries and schedules from that time are delayed until '
+            'pgbaton.run_maintenance() corrects them.', v_clock.noticed_at
         )
         else format(
-            'It was set back from %s, which was noticed at %s. Leases, retries and schedules of that time were mended; '
-            'see to it that the clock of the server does not jump.', v_clock.shown, v_clock.noticed_at
+            'The clock was set back from %s, which was detected at %s. Leases, retries and schedules from that time '
+            'were corrected. Make sure that the server clock does not jump.', v_clock.shown, v_clock.noticed_at
         )
     end;
     return next;
@@ -110,11 +110,11 @@ begin
     is_warn := v_broken.jobs > 0;
     is_bad := false;
     detail := case
-        when v_broken.jobs = 0 then 'No key had several jobs at once within a day.'
+        when v_broken.jobs = 0 then 'No key had several jobs at once in the last day.'
         else format(
-            'Keys had several jobs at once, which is a fault of pgbaton or of a change made by hand. Jobs that claims '
-            'set aside within a day, and which wait their turn again: %s, last at %s (jobs %s). pgbaton.audit has them '
-            'all; please report it.',
+            'Keys had several jobs at once, caused by a bug in pgbaton or a manual change. Jobs that claims returned '
+            'to waiting in the last day: %s, most recently at %s (jobs %s). '
+            'pgbaton.audit lists them all; please report this.',
             v_broken.jobs, v_broken.last_at, array_to_string(v_broken.job_ids, ', ')
         )
     end;

@@ -22,15 +22,15 @@ begin
     is_warn := coalesce(v_oldest.age > '5 minutes', false);
     is_bad := coalesce(v_oldest.age > '1 hour', false);
     detail := case
-        when v_oldest.pid is null then 'No snapshot is open, as far as this role may see (pg_read_all_stats sees all).'
+        when v_oldest.pid is null then 'No open snapshot is visible to this role (pg_read_all_stats sees all).'
         else format(
             'The oldest %s is %s old (process %s).',
-            case when v_oldest.has_only_written then 'transaction that wrote, and idles,' else 'snapshot' end,
+            case when v_oldest.has_only_written then 'idle write transaction' else 'snapshot' end,
             v_oldest.age, v_oldest.pid
         ) || case
             when is_warn then format(
-                ' Claims stay fast but for keys with many finished jobs; dead rows pile up until it ends: '
-                'pg_terminate_backend(%s) ends it.', v_oldest.pid
+                ' Claims stay fast, except for keys with many finished jobs, but dead rows accumulate until it ends. '
+                'To end it, call pg_terminate_backend(%s).', v_oldest.pid
             )
             else ''
         end
@@ -60,11 +60,11 @@ begin
     is_warn := coalesce(v_standby.xids > 1000000, false);
     is_bad := coalesce(v_standby.xids > 100000000, false);
     detail := case
-        when v_standby.name is null then 'No standby holds anything back, as far as this role may see.'
+        when v_standby.name is null then 'No standby that is visible to this role holds back vacuum.'
         else format(
             'Standby %s holds back the last %s transactions for its queries (hot_standby_feedback).',
             v_standby.name, v_standby.xids
-        ) || case when is_warn then ' End the oldest one there, or turn the setting off.' else '' end
+        ) || case when is_warn then ' End the oldest query on the standby, or turn the setting off.' else '' end
     end;
     return next;
 
@@ -75,12 +75,12 @@ begin
     is_warn := coalesce(v_slot.xids > 1000000, false);
     is_bad := coalesce(v_slot.xids > 100000000, false);
     detail := case
-        when v_slot.xids is null then 'No slot holds anything back.'
+        when v_slot.xids is null then 'No slot holds back vacuum.'
         else format(
             'Slot %s holds back the last %s transactions.', v_slot.slot_name, v_slot.xids
         ) || case
             when is_warn then
-                format(' If its reader is gone, pg_drop_replication_slot(%L) drops it.', v_slot.slot_name)
+                format(' If it is no longer in use, drop it with pg_drop_replication_slot(%L).', v_slot.slot_name)
             else ''
         end
     end;
@@ -92,9 +92,10 @@ begin
     check_name := 'dead rows';
     is_warn := v_dead.dead > 1000000 and v_dead.dead > 5 * v_dead.live;
     is_bad := v_dead.dead > 10000000 and v_dead.dead > 5 * v_dead.live;
-    detail := format('Live jobs have by statistics %s live and %s dead rows.', v_dead.live, v_dead.dead) || case
-            when is_warn then ' Autovacuum clears them unless a snapshot or a slot holds it back: the checks above '
-                'say which.'
+    detail := format('The tables of live jobs have an estimated %s live and %s dead '
+        'rows.', v_dead.live, v_dead.dead) || case
+            when is_warn then ' Autovacuum removes them unless a snapshot or a slot holds it back; see the checks '
+                'above.'
             else ''
         end;
     return next;
@@ -102,8 +103,8 @@ begin
     check_name := 'notify queue';
     is_warn := v_usage > 0.1;
     is_bad := v_usage > 0.5;
-    detail := format('The queue of notifications is %s %% full.', round((v_usage * 100)::numeric, 1)) || case
-            when is_warn then ' A session that listens in a long transaction fills it: end that transaction.'
+    detail := format('The notification queue is %s %% full.', round((v_usage * 100)::numeric, 1)) || case
+            when is_warn then ' It fills up while a listening session is in a long transaction. End that transaction.'
             else ''
         end;
     return next;
@@ -113,8 +114,8 @@ begin
     is_warn := v_xids > 1000000000;
     is_bad := v_xids > 1700000000;
     detail := format('The oldest transaction id that is not frozen is %s transactions old.', v_xids) || case
-            when is_warn then ' At two billion the server takes no more writes. Autovacuum freezes them unless '
-                'something holds it back: the checks above say what; "vacuum freeze" does it at once.'
+            when is_warn then ' At two billion the server refuses writes. Autovacuum freezes ids unless something '
+                'holds it back; see the checks above. "vacuum freeze" does it immediately.'
             else ''
         end;
     return next;
@@ -134,9 +135,9 @@ begin
     ) as u;
     is_warn := v_sequences.used > 0.5;
     is_bad := v_sequences.used > 0.9;
-    detail := format('Most used of all sequences: %s.', v_sequences.names) || case
-            when is_warn then ' At the end whatever draws from it fails with 2200H. Once its low numbers are free '
-                'again, "alter sequence pgbaton.… restart" starts anew.'
+    detail := format('Highest sequence usage: %s.', v_sequences.names) || case
+            when is_warn then ' When a sequence is exhausted, calls that use it fail with 2200H. '
+                'Once its low values are no longer in use, reset it with "alter sequence pgbaton.… restart".'
             else ''
         end;
     return next;

@@ -13,7 +13,7 @@ begin
     detail := case
         when v_days.days = 0 then 'There are no daily partitions.'
         else format('%s days still have partitions from an earlier version.', v_days.days) || case
-            when is_warn then ' run_maintenance() removes them, unless a long transaction or a lease is in the way.'
+            when is_warn then ' run_maintenance() removes them, unless a long transaction or a lease prevents it.'
             else ''
         end
     end;
@@ -25,8 +25,8 @@ begin
     detail := case
         when v_behind is null then 'No sequence is behind the stored jobs.'
         else format(
-            'Behind the stored jobs, as on a logical subscriber: %s. Enqueues and claims are refused. After a '
-            'switch-over, call repair_sequences().', v_behind
+            'Sequences are behind the stored jobs, as on a logical subscriber: %s. Enqueues and claims are refused. '
+            'After a switch-over, call repair_sequences().', v_behind
         )
     end;
     return next;

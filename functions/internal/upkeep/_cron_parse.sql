@@ -15,7 +15,7 @@ begin
     if cron is null or cardinality(v_fields) <> 5 then
         raise exception using
             errcode = case when cron is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
-            message = format('cron expression %s has not five fields', coalesce(quote_literal(cron), 'null')),
+            message = format('cron expression %s does not have five fields', coalesce(quote_literal(cron), 'null')),
             hint = 'The fields are minute, hour, day of month, month and weekday, for example 0 9 * * MON-FRI.';
     end if;
     minutes := pgbaton._cron_field(v_fields[1], 0, 59);

@@ -31,8 +31,8 @@ begin
     if v_new.next_run_at is null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('cron expression "%s" never comes true', cron),
-            hint = 'Look at its day and month.';
+            message = format('cron expression "%s" matches no date', cron),
+            hint = 'Check its day and month fields.';
     end if;
     perform pgbaton._lane_id(queue, priority, job_type, tags);
     select

@@ -37,7 +37,7 @@ begin
         when 'days' then return pgbaton._droppable_days(at);
         else raise exception using
             errcode = 'case_not_found',
-            message = format('the upkeep has no step "%s"', step),
+            message = format('maintenance step "%s" is unknown', step),
             hint = 'The steps are the cases of the function _do_step.';
     end case;
 end;

@@ -24,8 +24,8 @@ begin
     if not found then
         raise exception using
             errcode = 'PB009',
-            message = format('schedule "%s" is not one of yours', wanted.name),
-            hint = 'Names of schedules are the same for all queues: choose another one.';
+            message = format('schedule "%s" exists, and you may not replace it', wanted.name),
+            hint = 'Schedule names are shared by all queues. Choose another name.';
     end if;
     return v_stored;
 end;

@@ -24,7 +24,7 @@ exception
         or plpgsql_error or sqlstate 'PB000'
     then
         v_message := sqlerrm;
-        raise log 'pgbaton: % of the upkeep failed: %', step, sqlstate;
+        raise log 'pgbaton: maintenance step "%" failed: %', step, sqlstate;
         return jsonb_build_object('failed', jsonb_build_object(
             step || coalesce(' "' || subject || '"', ''),
             jsonb_build_object('code', sqlstate, 'message', left(v_message, 1000))

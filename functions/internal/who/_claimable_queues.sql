@@ -26,7 +26,7 @@ begin
         perform pgbaton._check_flat('queues', array_ndims(queues));
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = 'queues is empty or holds a null',
+            message = 'queues is empty or contains a null',
             hint = 'Name the queues to work on, or pass null for all.';
     end if;
     select

@@ -7,8 +7,8 @@ begin
     if exists (select from pg_stat_get_activity(pg_backend_pid()) as a where a.usesysid is null) then
         raise exception using
             errcode = 'PB009',
-            message = 'pgbaton does not run in autovacuum while grants narrow roles',
-            hint = 'Somebody''s index or statistics call it: drop them.';
+            message = 'pgbaton cannot run in autovacuum while queue-restricted roles exist',
+            hint = 'An index or statistics object calls pgbaton. Drop that object.';
     end if;
 end;
 $$;

@@ -10,9 +10,10 @@ begin
             errcode = 'PB009',
             message = format('role %s may not %s on queue "%s"', pgbaton._actor(), action, queue.name),
             hint = format(
-                'Somebody who may calls pgbaton.grant_queue(%L, %L, %L).', pgbaton._actor(), queue.name, action
+                'Ask an unrestricted operator to call pgbaton.grant_queue(%L, %L, '
+                '%L).', pgbaton._actor(), queue.name, action
             ) || coalesce((
-                select format(' Who is narrowed logged in as %s needs it there, too.', r.rolname)
+                select format(' If the login role %s is queue-restricted, it needs the same grant.', r.rolname)
                 from pg_roles as r
                 where r.rolname = session_user and r.rolname <> pgbaton._actor() and not r.rolsuper
             ), '');

@@ -6,8 +6,8 @@ begin
     if pgbaton._allowed_queues(action) is not null then
         raise exception using
             errcode = 'PB009',
-            message = format('role %s is narrowed to some queues', pgbaton._actor()),
-            hint = 'Only a role without grants of its own may do this.';
+            message = format('role %s is restricted to specific queues', pgbaton._actor()),
+            hint = 'Only a role without queue grants may do this.';
     end if;
 end;
 $$;

@@ -9,7 +9,7 @@ begin
         raise exception using
             errcode = 'PB003',
             message = format('queue "%s" has the policy %s, where no job holds a key', queue, v_queue.policy),
-            hint = 'pgbaton.pause_queue() pauses all of it.';
+            hint = 'Call pgbaton.pause_queue() to pause the whole queue.';
     end if;
     if singleton_key is null then
         raise exception using

@@ -20,8 +20,8 @@ begin
     if found then
         raise exception using
             errcode = 'PB009',
-            message = format('role %s is narrowed to queue "%s" alone', v_role, queue.name),
-            hint = 'Without a grant it could do everything: grant it another queue, or revoke_queue() this one first.';
+            message = format('role %s is restricted to queue "%s" only', v_role, queue.name),
+            hint = 'Without any grant it would be unrestricted. Grant it another queue, or call revoke_queue() first.';
     end if;
 end;
 $$;

@@ -18,7 +18,7 @@ begin
     raise exception using
         errcode = 'PB001',
         message = format('queue "%s" does not exist', queue),
-        hint = 'Create it with pgbaton.create_queue() or create_fifo_queue(); list_queues() shows those there are.';
+        hint = 'Create it with pgbaton.create_queue() or create_fifo_queue(); list_queues() shows the existing queues.';
 end;
 $$;
 comment on function pgbaton._require_queue(text) is

@@ -7,8 +7,8 @@ begin
         raise exception using
             errcode = 'PB009',
             message = format('role %s may not %s on any queue', pgbaton._actor(), action),
-            hint = 'A grant_queue() or the membership in a role of pgbaton counts, of who calls or logged in, not of '
-                'the owner of a function that calls.';
+            hint = 'The calling or login role needs a grant_queue() or membership in a pgbaton role. '
+                'The owner of a calling function does not count.';
     end if;
 end;
 $$;

@@ -8,8 +8,8 @@ begin
     if not pgbaton._sees_all() then
         raise exception using
             errcode = 'serialization_failure',
-            message = format('jobs of queue "%s" may have come since the snapshot of this transaction', queue),
-            hint = 'Run the transaction again, with this call first. Under READ COMMITTED it needs no second try.';
+            message = format('jobs may have been added to queue "%s" since the snapshot of this transaction', queue),
+            hint = 'Run the transaction again, with this call first, or use READ COMMITTED.';
     end if;
     return pgbaton._require_queue(queue);
 end;

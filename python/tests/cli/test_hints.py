@@ -97,8 +97,8 @@ def test_a_long_error_takes_no_time(text: str) -> None:
 
 
 def test_an_id_stays_in_the_command() -> None:
-    assert _hints.in_commands("pgbaton.why_not_running(7) says what it is doing.") == (
-        "`pgbaton job why 7` says what it is doing."
+    assert _hints.in_commands("Call pgbaton.why_not_running(7) for details.") == (
+        "Call `pgbaton job why 7` for details."
     )
 
 

@@ -70,8 +70,8 @@ def test_a_body_that_says_something_else(gateway: Served, path: str, body: bytes
             {"keysIfUndelivered": [["a"], ["b", 1]]},
             "entry 2 of entry 2 of keysIfUndelivered is not a string",
         ),
-        ({"keysIfUndelivered": [["a"], ["b"], []]}, "entry 3 is none"),
-        ({"keysIfUndelivered": [["a" * 1100]]}, "entry 1 is none"),
+        ({"keysIfUndelivered": [["a"], ["b"], []]}, "entry 3 is invalid"),
+        ({"keysIfUndelivered": [["a" * 1100]]}, "entry 1 is invalid"),
     ],
 )
 def test_of_a_list_the_answer_names_the_entry(

@@ -708,13 +708,13 @@ def test_the_limits_of_a_queue_are_shown(page: Page, client: Client, queue: str)
     assert len(jobs) == 2
     expect(line).to_contain_text("2 of 2 run")
     expect(show_job(page, ids[4]).locator(".why")).to_contain_text(
-        "it starts when one of them ends"
+        "It starts when a running job finishes"
     )
     client.complete_job(jobs[0].id, lease_token=jobs[0].lease_token)
     client.claim_job_batch("w", [queue])
     line = row(page, "queues", queue)
     expect(line).to_contain_text(re.compile("2 of 2 run · 3 in 1 h, the next in 59 min"))
-    expect(show_job(page, ids[4]).locator(".why")).to_contain_text("lets none start before")
+    expect(show_job(page, ids[4]).locator(".why")).to_contain_text("The next job can start")
     client.set_queue_limits(queue)
     line = row(page, "queues", queue)
     expect(line).not_to_contain_text("run ·")

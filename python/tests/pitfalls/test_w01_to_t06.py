@@ -208,8 +208,8 @@ def test_w07_a_job_waits_for_its_child(q: Session, races_dsn: str) -> None:
         assert client.wait_for_outcomes([child], timedelta(milliseconds=20)) == []
     assert q.claim("q") == {}
     why = q.one("select pgbaton.why_not_running(%s)", child)
-    assert 'as many jobs of queue "q" run as its limit allows, 1' in why
-    assert f"job {parent} of worker worker {q.pid} runs longest" in why
+    assert 'queue "q" has reached its concurrency limit of 1' in why
+    assert f"job {parent} of worker worker {q.pid} has been running longest" in why
     q.complete(held)
     assert run_all(q) == [child]
 

@@ -221,4 +221,4 @@ def test_nothing_runs_in_autovacuum() -> None:
                 conn.execute("insert into public.bait select -n from generate_series(1, 100) as n")
                 seen = {what for (what,) in conn.execute("select what from public.seen")}
                 conn.execute("select pg_sleep(0.1)")
-            assert seen == {"pgbaton does not run in autovacuum while grants narrow roles"}
+            assert seen == {"pgbaton cannot run in autovacuum while queue-restricted roles exist"}

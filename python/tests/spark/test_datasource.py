@@ -187,7 +187,7 @@ def test_a_named_run_is_enqueued_once(
     for partitions in (1, 3):
         write(df.repartition(partitions), run_id="r")
     assert len(payloads(conn)) == 10
-    with pytest.raises(Exception, match="begun with other data"):
+    with pytest.raises(Exception, match="started with different data"):
         write(df.where("id < 9"), run_id="r")
 
 
@@ -356,7 +356,7 @@ def test_a_new_checkpoint_under_an_old_name_is_refused(
     (folder / "0.json").write_text('{"k": "a", "n": 0}')
     run("first")
     (folder / "1.json").write_text('{"k": "a", "n": 1}')
-    with pytest.raises(Exception, match="needs another stream_id"):
+    with pytest.raises(Exception, match="needs a new stream_id"):
         run("second")
     run("first")
     found = conn.execute("select array_agg(payload ->> 'n' order by id) from pgbaton.live_jobs")

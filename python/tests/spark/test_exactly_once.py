@@ -241,10 +241,10 @@ def test_run_that_was_half_done_is_finished_but_not_with_other_partitions_or_dat
     [(jobs,)] = conn.execute("select count(*) from pgbaton.jobs").fetchall()
     assert 0 < jobs < ROWS
 
-    with pytest.raises(RunExists, match="but was begun in 4 partitions"):
+    with pytest.raises(RunExists, match="but was started in 4 partitions"):
         enqueue_here(spark, dsn, partitions=7, **options)
     other = steps(spark).where("step <> 5")
-    with pytest.raises(RunExists, match="other data"):
+    with pytest.raises(RunExists, match="different data"):
         enqueue(other, dsn, "orders", key="k", order_by="step", partitions=4, **options)
     done = enqueue_here(spark, dsn, partitions=4, **options)
     assert (done.inserted, done.already) == (ROWS - jobs, jobs)
@@ -262,7 +262,7 @@ def test_run_in_one_transaction_may_come_again_in_other_partitions_but_not_with_
     done = enqueue_here(spark, dsn, partitions=7, run_id="night", method="jdbc")
     assert (done.inserted, done.already) == (0, ROWS)
     other = steps(spark).where("step <> 5")
-    with pytest.raises(RunExists, match="other data"):
+    with pytest.raises(RunExists, match="different data"):
         enqueue(other, dsn, "orders", key="k", order_by="step", **options)
     assert_each_row_once(conn)
     assert conn.execute("select count(*) from pgbaton.spark_chunk").fetchone() == (0,)

@@ -141,7 +141,7 @@ def test_runs_that_are_not_there_or_have_no_rows(
     assert run_report(dsn, "none") == []
     assert wait(spark, dsn, "none").count() == 0
     for call in (lambda: run_report(dsn, "no"), lambda: wait(spark, dsn, "no")):
-        with pytest.raises(psycopg.errors.UndefinedObject, match='there is no run "no"'):
+        with pytest.raises(psycopg.errors.UndefinedObject, match='run "no" does not exist'):
             call()
     with pytest.raises(ValueError, match="partitions is 0"):
         wait(spark, dsn, "none", partitions=0)

@@ -122,7 +122,7 @@ def test_two_servers_by_hash_of_the_key_exactly_once(spark, dsn, other_dsn, meth
         conn.execute("drop function public.refuse cascade")
     committed = len(jobs_of(first, "orders"))
     assert 0 < committed < 200
-    with pytest.raises(RunExists, match="another list of databases"):
+    with pytest.raises(RunExists, match="a different list of databases"):
         queue.enqueue(df, dsns[::-1], "orders", key="customer", run_id=method, partitions=1)
     assert jobs_of(last, "orders") == []
 

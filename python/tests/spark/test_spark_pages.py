@@ -82,7 +82,7 @@ def test_the_examples_of_the_guide(
 
     exec(f"written = {for_each}", names)  # noqa: S102
     written = names["written"].option("checkpointLocation", f"{tmp_path}/other").start()
-    with pytest.raises(StreamingQueryException, match="needs another stream_id"):
+    with pytest.raises(StreamingQueryException, match="needs a new stream_id"):
         written.processAllAvailable()
     assert live(conn, "orders") == 3
 
