@@ -729,7 +729,7 @@ def test_the_rate_of_each_key_is_shown(page: Page, client: Client, queue: str) -
     client.complete_job(job.id, lease_token=job.lease_token)
     expect(row(page, "queues", queue)).to_contain_text("fifo · 1 of a key in 1 h")
     assert client.claim_job_batch("w", [queue]) == []
-    expect(show_job(page, second).locator(".why")).to_contain_text('of its key "ann"')
+    expect(show_job(page, second).locator(".why")).to_contain_text('its key "ann" in queue')
 
 
 def test_latencies_are_histograms(page: Page, client: Client, queue: str) -> None:
