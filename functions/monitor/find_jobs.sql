@@ -19,16 +19,16 @@ begin
 end;
 $$;
 comment on function pgbaton.find_jobs(jsonb, integer, text, boolean) is
-'Ids of the jobs, live or ended, that fit a filter, at most max_rows of 10,000: the latest ids first, or the oldest.
-Dead letters alone (states ["failed"]) come in the order in which they failed.
-filter: all of its keys must fit: ids; queue; states (any of them; failed are dead letters, given_up are jobs that had
-failed and that somebody gave up, or that expired); job_type; tags (all of them); singleton_key; worker_id (its last
-claim); error (part of the last message, ignoring case); cause (of the last message, see failure_causes); payload (what
-the payload contains); text (part of the key, type, last message or payload, ignoring case); holds_key (true or false);
-created_after, created_before, ended_after, ended_before (instants; a dead letter ended when it failed).
+'Ids of the live or finished jobs that match a filter, up to max_rows (at most 10,000), newest or oldest id first. A
+search for dead letters only (states ["failed"]) is ordered by time of failure.
+filter: all of its keys must match: ids; queue; states (any of them; failed means dead letters, given_up means failed
+jobs that were discarded or expired); job_type; tags (all of them); singleton_key; worker_id (of the last claim); error
+(substring of the last message, ignoring case); cause (of the last message, see failure_causes); payload (JSON that the
+payload contains); text (substring of the key, type, last message or payload, ignoring case); holds_key (true or false);
+created_after, created_before, ended_after, ended_before (timestamps; for a dead letter, ended means failed).
 
-One call looks at about 10,000 ranges of jobs at most, or at about 4,000 jobs when each must be read (for error, cause,
-payload, text, holds_key or time of enqueue). Then it returns what it has found so far. A search for a key uses an
-index. With created_after, created_before or ended_before, a call also reads each live span once.
-next_after: pass it as after to go on; null: there are no more.
+One call examines at most about 10,000 ranges of jobs, or about 4,000 jobs when each must be read (for error, cause,
+payload, text, holds_key or enqueue time), and returns what it has found so far. A search for a key uses an index. With
+created_after, created_before or ended_before, a call also reads each live span once.
+next_after: pass it as after to continue; null when there are no more.
 Raises PB001, 22007 or 22023.';

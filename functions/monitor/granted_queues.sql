@@ -13,7 +13,7 @@ begin
 end;
 $$;
 comment on function pgbaton.granted_queues(text) is
-'The queues on which the caller may enqueue, work, operate or monitor. These are all queues, unless grant_queue
-narrowed one of the caller''s roles or, as long as it narrows anybody, the caller is not a member of the role that the
-action needs.
-Raises 22023 for another action.';
+'The queues on which the caller may enqueue, work, operate or monitor. This is every queue, unless grant_queue has
+restricted one of the caller''s roles, or any queue-restricted role exists and the caller is not a member of the role
+that the action needs.
+Raises 22023 for an unknown action.';

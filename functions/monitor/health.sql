@@ -28,5 +28,5 @@ begin
 end;
 $$;
 comment on function pgbaton.health() is
-'Checks of the server and of the queues: ok, warn or bad, each with a sentence that says what was seen and, when
-something is wrong, what to do. A narrowed role gets the checks of its queues. Raises PB009.';
+'Health checks of the server and the queues. Each has a status (ok, warn or bad) and a detail that gives the finding
+and, if there is a problem, what to do. A queue-restricted role gets the checks of its queues. Raises PB009.';

@@ -37,5 +37,5 @@ begin
 end;
 $$;
 comment on function pgbaton.job_attempts(bigint, integer) is
-'The attempts of a job, the latest first, at most max_rows of 1,000: when each was claimed and ended, by whom, with
-which error and stack. Reads all failed attempts of the job. Raises PB002 (no such job), 22004 or 22023.';
+'The attempts of a job, newest first, up to max_rows (at most 1,000): claim and end time, worker, error and stack. Reads
+all failed attempts of the job. Raises PB002 (no such job), 22004 or 22023.';

@@ -16,7 +16,7 @@ begin
 end;
 $$;
 comment on function pgbaton.job_outcomes(bigint[]) is
-'Which of these jobs have ended, and how: one row for each in the given order, none for those that wait or run. A dead
-letter has ended as failed until an operator runs it again. The state is null for a job that does not exist, was never
-committed, is gone with its retention, or is of a queue that is not yours.
-Raises 22004 (a null among the ids) or 2202E.';
+'The outcomes of those of these jobs that have finished, in the given order; waiting and running jobs have no row. A
+dead letter counts as finished, with the state failed, until an operator retries it. The state is null for a job that
+does not exist, was never committed, is past retention, or is in a queue that you cannot access.
+Raises 22004 (a null id) or 2202E.';

@@ -59,12 +59,12 @@ begin
 end;
 $$;
 comment on function pgbaton.job_totals(text, interval) is
-'What each queue (or the named one) has done so far: jobs enqueued, jobs ended by state, failed attempts, lost leases,
-and histograms of run times, of how long jobs waited to be claimed, and of how long failing jobs blocked their keys.
+'Cumulative totals for each queue (or the named one): enqueued jobs, finished jobs by state, failed attempts, lost
+leases, and histograms of run time, time until claimed, and how long failing jobs blocked their keys.
 
-It is for counters of a monitoring system: they never go down. They are counted from the history that retention keeps,
-so jobs that retention or delete_jobs removes before they were counted are missing. Only lease_losses is counted at once
-and is always up to date.
-max_age: how old the answer may be. Counting reads what ended since half an hour before the last count, and the live
-jobs, at most a twentieth of the time.
+The totals never decrease, so they suit monitoring counters. They are computed from the retained history, and miss jobs
+that retention or delete_jobs removed before they were counted. Only lease_losses is counted immediately and is always
+current.
+max_age: how stale the result may be. A recount reads the live jobs and those that finished since half an hour before
+the previous count. Recounting takes at most 5% of the time.
 Raises PB001, 22004 or 22023.';

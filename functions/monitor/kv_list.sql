@@ -22,5 +22,5 @@ begin
 end;
 $$;
 comment on function pgbaton.kv_list(text[]) is
-'What is stored under key paths that begin with these parts, by path; {} lists all. For each path it is the latest
-value of the queues that the caller may monitor. Raises 22004 or 2202E.';
+'The values stored under key paths that start with the prefix, ordered by path; {} lists all. For each path, returns the
+latest value among the queues that the caller may monitor. Raises 22004 or 2202E.';

@@ -54,5 +54,5 @@ begin
 end;
 $$;
 comment on function pgbaton.list_jobs(bigint[]) is
-'These jobs, live or ended, in the given order, without their payloads; jobs that do not exist are left out. It is for
-the ids that find_jobs found. Raises 22004 or 2202E.';
+'The live or finished jobs with these ids, in the given order, without payloads; unknown ids are omitted. Use it with
+the ids from find_jobs. Raises 22004 or 2202E.';

@@ -48,8 +48,8 @@ begin
 end;
 $$;
 comment on function pgbaton.list_workers(text) is
-'Workers that sent a heartbeat within the last day, sleep or hold jobs now, and how many they hold. A narrowed role
-gets those that hold jobs of its queues or are narrowed to them. A name comes once for each narrowing. asleep_at: since
-when the worker waits to be notified. silent_for: the time since its last heartbeat, by the clock of the server. Reads
-all leased jobs.
+'Workers that sent a heartbeat in the last day, are idle or hold jobs, and how many jobs each holds. A queue-restricted
+role sees the workers that hold jobs of its queues or are restricted to them. A name appears once for each set of
+granted queues. asleep_at: since when the worker has been waiting for a notification. silent_for: the time since its
+last heartbeat, by the server''s clock. Reads all leased jobs.
 queue: only workers that hold its jobs, are idle and wait for them, or are restricted to it. Raises PB001 or PB009.';

@@ -58,11 +58,10 @@ begin
 end;
 $$;
 comment on function pgbaton.live_stats(text, integer) is
-'One row for each queue (or the named one): its live jobs by what they are doing, the age of the next job, and for FIFO
-queues how many keys are blocked, for how long and after how many retries at most. Reads live jobs only, so unlike
-queue_stats it costs no more as history grows.
-most: from 1 to 1,000,000; counts no further than that in each queue, and reads no more rows for each number, so a
-number that is as large as most may be larger in truth. Of the jobs that wait for their time (scheduled, retrying,
-recovered) it then counts only the first ones of all queues that it shows, and takes max_retry_count from the attempts
-of the jobs that it has read. Jobs that are with workers are counted in full.
+'One row for each queue (or the named one): live jobs by state, the age of the next job and, for FIFO queues, the number
+of blocked keys, the longest block and the highest retry count. Reads only live jobs, so unlike queue_stats its cost
+does not grow with history.
+most: caps each count in each queue, and the rows read for it, at 1 to 1,000,000. A count that reaches the cap is a
+lower bound. Of the delayed jobs (scheduled, retrying, recovered), only the earliest across all returned queues are then
+counted, and max_retry_count covers only the jobs that were read. Leased jobs are always counted in full.
 Raises PB001 or 22023.';

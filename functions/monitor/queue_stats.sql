@@ -24,6 +24,6 @@ begin
 end;
 $$;
 comment on function pgbaton.queue_stats(text) is
-'One row for each queue (or the named one): its jobs by what they are doing, and the age of the next job. Reads all
-live jobs and the history that retention keeps; live_stats reads no history, and job_totals keeps its sums.
+'One row for each queue (or the named one): jobs by state, and the age of the next job. Reads all live jobs and the
+retained history; live_stats reads no history, and job_totals caches its sums.
 Raises PB001.';

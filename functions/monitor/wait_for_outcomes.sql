@@ -8,11 +8,10 @@ begin
 end;
 $$;
 comment on function pgbaton.wait_for_outcomes(bigint[], interval) is
-'Waits until all of these jobs have ended, max_wait (0 to 1 day) at most, and returns what job_outcomes returns then.
-There are fewer rows than jobs when some have not ended; call again to go on waiting. It looks after 10 ms, then less
-and less often, in the end twice a second; nobody else has to do anything for it.
+'Waits up to max_wait (0 to 1 day) for all of these jobs to finish, then returns what job_outcomes returns. Unfinished
+jobs have no row; call again to keep waiting. It polls after 10 ms and backs off to twice a second, so it needs no
+cooperation from other sessions.
 
-It is for psql and short waits: the statement that waits holds back vacuum as any long one does. Clients instead call
-it again and again with a max_wait of 0. Enqueue and commit first: nobody else can run what this transaction has
-enqueued.
-Raises 22004, 22023 or 2202E, or 55000 above read committed when a job has not ended.';
+Use it for psql and short waits: like any long statement, it holds back vacuum. Clients should poll with a max_wait of 0
+instead. Commit the enqueue first, because workers cannot see uncommitted jobs.
+Raises 22004, 22023 or 2202E, or 55000 above READ COMMITTED when a job has not finished.';

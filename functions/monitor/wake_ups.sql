@@ -11,7 +11,7 @@ begin
 end;
 $$;
 comment on function pgbaton.wake_ups() is
-'How many notifications were sent to sleeping workers so far, of all queues together; null for a caller whom grants
-narrow. It is for a counter of a monitoring system, and never goes down. A call that makes jobs claimable counts one
-for each worker that it notifies, also if the call is rolled back; PostgreSQL sends a worker one notification for all
-calls of a transaction. On a standby, and after a crash, the count may be up to 32 too high.';
+'The total number of notifications sent to idle workers, across all queues; null for a queue-restricted role. It never
+decreases, so it suits a monitoring counter. A call that makes jobs claimable counts one for each worker that it
+notifies, even if it is rolled back; PostgreSQL delivers one notification per worker for all calls of a transaction. On
+a standby, and after a crash, the count may be up to 32 too high.';

@@ -38,16 +38,15 @@ begin
 end;
 $$;
 comment on function pgbaton.act_on_jobs(text, jsonb, text, integer, text, boolean, timestamptz, integer) is
-'Does one thing with the jobs that fit a filter of find_jobs, the oldest first, and returns with how many. One call
-takes at most max_rows of 1,000. The filter must say something, which an empty list or payload does not. The audit
-keeps each call with its filter and reason.
-action: retry (failed jobs, as retry_job; the filter may say extra_attempts, default 1), skip (failed jobs, as
-skip_job), requeue (failed jobs, as requeue_dead_job), reschedule (jobs that nobody has claimed, or that wait for their
-time or a retry, as reschedule_job: to run_at, null is at once), prioritize (the same jobs, as change_priority: to
-priority), cancel (live jobs that have not failed, as cancel_jobs), delete (jobs that do not run, as delete_job) or
-erase (failed and ended jobs, as delete_jobs). Jobs in other states are left alone.
-dry_run: it only counts the jobs, and takes max_rows up to 10,000.
-passed_over: jobs that somebody else changed meanwhile, or for which the policy of the queue leaves no place.
-next_after: pass it as after for the next jobs; null: there are no more.
-Raises PB001, PB009, PB010 (prioritize: the queue may have no more combinations of priority, job_type and tags), 22004,
-22007 or 22023.';
+'Applies an action to the jobs that match a find_jobs filter, oldest first, and returns how many it changed. One call
+handles up to max_rows (at most 1,000). The filter needs at least one condition; an empty list or payload does not
+count. The audit log records each call with its filter and reason.
+action: retry (failed jobs, as retry_job; the filter may set extra_attempts, default 1), skip (failed jobs, as
+skip_job), requeue (failed jobs, as requeue_dead_job), reschedule (unclaimed, delayed or retrying jobs, as
+reschedule_job: to run_at, or now if null), prioritize (the same jobs, as change_priority: to priority), cancel (live
+jobs that have not failed, as cancel_jobs), delete (jobs that are not running, as delete_job) or erase (failed and
+finished jobs, as delete_jobs). Jobs in other states are unchanged.
+dry_run: only counts the jobs, and allows max_rows up to 10,000.
+passed_over: jobs that were changed concurrently, or for which the queue''s policy does not allow the action.
+next_after: pass it as after to continue; null when there are no more.
+Raises PB001, PB009, PB010 (prioritize: too many lanes), 22004, 22007 or 22023.';

@@ -40,11 +40,11 @@ begin
 end;
 $$;
 comment on function pgbaton.blocked_jobs(text, integer) is
-'Jobs of a queue (null: of all) that wait for another job which failed, or ended without being completed. Each row
-names that job, its state and its error. The longest wait comes first, and there are at most max_rows of 10,000.
+'Jobs of a queue (null for all) that wait for a job that failed, or finished without completing. Each row names that
+job, its state and its error. Returns up to max_rows (at most 10,000), longest wait first.
 
-To let them go on, call retry_job or skip_job for the failed job. If it ended in another way, call stop_waiting or
-cancel_jobs for the job that waits.
+To unblock them, call retry_job or skip_job for the failed job. If it finished in another way, call stop_waiting or
+cancel_jobs for the waiting job.
 
-State and error are null where the other queue is not yours. A failure shows here once a claim or run_maintenance has
-looked at it, mostly at once. Raises PB001 or 22023.';
+State and error are null if you cannot access the other queue. A failure appears here once a claim or run_maintenance
+has processed it, usually immediately. Raises PB001 or 22023.';

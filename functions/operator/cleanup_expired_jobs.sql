@@ -33,6 +33,6 @@ begin
 end;
 $$;
 comment on function pgbaton.cleanup_expired_jobs(interval) is
-'Removes completed jobs that ended longer ago than ttl, except those that other jobs wait for, and returns how many.
-Retention does so by itself; this is for removing jobs earlier, and reads the history of all days before.
+'Removes completed jobs that finished more than ttl ago, except those that other jobs wait for, and returns how many.
+Retention does this automatically; use this function to remove jobs sooner. Reads all history older than that.
 Raises 22004 or 22023.';

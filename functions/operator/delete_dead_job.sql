@@ -18,5 +18,5 @@ begin
 end;
 $$;
 comment on function pgbaton.delete_dead_job(bigint) is
-'Gives up a dead letter: it goes to history as deleted, and a key that it held goes on.
+'Discards a dead letter: it moves to history as deleted, and a key that it held is unblocked.
 Raises PB002 (no such job), PB003 (not failed) or 22004.';

@@ -62,11 +62,11 @@ begin
 end;
 $$;
 comment on function pgbaton.delete_jobs(text[], bigint[]) is
-'Removes for good the ended and failed jobs that carry all of the tags, and those with these ids, and returns how many.
-A key that one of them held goes on. All or nothing: when one has not ended, or another job waits for it, the call
-raises PB003 and deletes nothing. Unknown ids are passed over. No tags and no ids select nothing; with tags it reads
-all live jobs and the history that retention keeps.
+'Permanently erases the finished and failed jobs that have all of the tags, and those with these ids, and returns how
+many. Keys that they held are unblocked. The call is atomic: if one job has not finished, or another job waits for it,
+it raises PB003 and deletes nothing. Unknown ids are ignored. Without tags and ids it selects nothing; with tags it
+reads all live jobs and the retained history.
 
-A dedup_id is kept as long as its queue keeps its history: a second job with the id of a deleted job is still a
+A dedup_id is kept for the queue''s retention period, so a new job with the dedup_id of a deleted job is still a
 duplicate.
 Raises PB003, 2202E, 22004 or 22023.';

@@ -14,4 +14,4 @@ begin
 end;
 $$;
 comment on function pgbaton.drop_schedule(text) is
-'Ends a schedule and says whether there was one; jobs that it enqueued stay.';
+'Removes a schedule and returns whether it existed. Jobs that it enqueued remain.';

@@ -31,12 +31,12 @@ begin
 end;
 $$;
 comment on function pgbaton.find_blocked_keys(text, text, integer, text) is
-'Ids of the jobs that block a key, at most max_rows of 1,000: first those that failed, the longest first, then those
-that wait to be retried, the next first. list_blocked_keys returns for these ids what blocked_keys shows. queue: null
-is all. Keys that somebody paused are in list_paused_keys.
-key_part: only keys that contain this.
+'Ids of the jobs that block a key in a queue (null for all), up to max_rows (at most 1,000): first failed jobs, longest
+blocked first, then jobs that await a retry, soonest first. Pass the ids to list_blocked_keys for the columns of
+blocked_keys. For paused keys, see list_paused_keys.
+key_part: only keys that contain this text.
 
-One call looks at 1,000 dead letters of each queue that has keys, and at 1,000 jobs that wait for their time. So it may
-find fewer than max_rows, even none, although there are more. next_after: pass it as after to go on; null: there are no
-more.
+One call examines 1,000 dead letters of each queue that has keys, and 1,000 delayed jobs, so it may return fewer than
+max_rows, or none, although more exist.
+next_after: pass it as after to continue; null when there are no more.
 Raises PB001 or 22023.';

@@ -17,5 +17,5 @@ begin
 end;
 $$;
 comment on function pgbaton.kv_delete(text[]) is
-'Removes what is stored under a key path for the queues on which the caller may operate, and says whether there was
-something. Raises 2202E.';
+'Removes the values stored under a key path in the queues that the caller may operate, and returns whether there were
+any. Raises 2202E.';

@@ -44,6 +44,8 @@ begin
 end;
 $$;
 comment on function pgbaton.list_audit(text, bigint, integer, bigint) is
-'What was done, by whom and why, the latest first, at most max_rows of 1,000: to a queue (null: to all on which the
-caller may operate), or to a job (null: to all). before_id: go on below this id, that of the last row. Entries that
-concern no queue are shown to callers whom no grant narrows. Raises PB001, PB009 or 22023.';
+'The audit log of who did what and why, newest first, up to max_rows (at most 1,000). It can be limited to a queue (null
+for all that the caller may operate) or a job (null for all). Entries without a queue are hidden from queue-restricted
+roles.
+before_id: the id of the last row of the previous page.
+Raises PB001, PB009 or 22023.';

@@ -35,6 +35,7 @@ begin
 end;
 $$;
 comment on function pgbaton.list_paused_keys(text, integer, text) is
-'Keys of a queue (null: of all) that pause_key paused, by queue and key, at most max_rows of 1,000; resume_key lets
-them go on. after_key: only keys of the queue behind this one, to go on from the last one of a page. Raises PB001,
-PB009 or 22023.';
+'The keys of a queue (null for all) that were paused with pause_key, ordered by queue and key, up to max_rows (at most
+1,000). resume_key resumes them.
+after_key: the last key of the previous page; requires queue.
+Raises PB001, PB009 or 22023.';

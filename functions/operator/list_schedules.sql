@@ -15,4 +15,4 @@ begin
 end;
 $$;
 comment on function pgbaton.list_schedules() is
-'All schedules by name: what each enqueues, when next, and what it did last.';
+'All schedules, ordered by name: what each enqueues, its next run and the result of its last run.';

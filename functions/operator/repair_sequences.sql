@@ -72,6 +72,6 @@ begin
 end;
 $$;
 comment on function pgbaton.repair_sequences() is
-'Advances the sequences past everything that is stored, and returns how many it changed: 0, with nothing done, if none
-is behind. Call it after a switch-over to a logical subscriber, which has no sequence values; until then enqueues and
-claims raise 55000. Reads all jobs. Raises PB009 for a narrowed role, or 0A000 unless under READ COMMITTED.';
+'Advances the sequences past all stored values and returns how many it changed; it does nothing and returns 0 if none is
+behind. Call it after a switch-over to a logical subscriber, which has no sequence values; until then enqueues and
+claims raise 55000. Reads all jobs. Raises PB009 for a queue-restricted role, or 0A000 unless under READ COMMITTED.';

@@ -62,8 +62,8 @@ begin
 end;
 $$;
 comment on function pgbaton.retry_job(text, bigint, integer) is
-'Runs a failed job again: with the same id, at the same place in its key, and with extra_attempts more attempts. If it
-holds its key, the key stays blocked until it has ended. A key that went on without it runs it next; with the policies
-singleton and stately it goes to the end of its line. Waits for open producers of such a key.
-Raises PB001, PB002 (no such job in the queue), PB003 (not failed), PB006 (the policy leaves no place for it, or a later
-job superseded it), 22004 or 22023.';
+'Retries a failed job with the same id, the same position in its key, and extra_attempts more attempts. If it holds its
+key, the key stays blocked until it has finished. If its key has continued without it, it runs next; under the policies
+singleton and stately it runs after the key''s other jobs. Waits for open producer transactions on such a key.
+Raises PB001, PB002 (no such job in the queue), PB003 (not failed), PB006 (the policy allows no further job of the key,
+or a later job superseded it), 22004 or 22023.';

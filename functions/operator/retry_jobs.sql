@@ -30,8 +30,9 @@ begin
 end;
 $$;
 comment on function pgbaton.retry_jobs(text, jsonb) is
-'Runs the failed jobs of a queue again in place, as retry_job does, and returns how many. filter narrows them, and all
-of its keys must fit: job_type; tags (all of them); singleton_key; error (part of the last message); failed_after,
-failed_before (instants); payload (what the payload contains). Its key extra_attempts (default 1) is granted to each
-job. Superseded jobs are left out. Reads the failed jobs of the queue.
-Raises PB001, PB006, 22004, 22007 (no instant) or 22023.';
+'Retries the failed jobs of a queue in place, as retry_job does, and returns how many. Superseded jobs are omitted.
+Reads the failed jobs of the queue.
+filter: all of its keys must match: job_type; tags (all of them); singleton_key; error (substring of the last message);
+failed_after, failed_before (timestamps); payload (JSON that the payload contains). Its key extra_attempts (default 1)
+applies to each job.
+Raises PB001, PB006, 22004, 22007 (invalid timestamp) or 22023.';

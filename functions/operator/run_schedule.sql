@@ -38,6 +38,5 @@ begin
 end;
 $$;
 comment on function pgbaton.run_schedule(text) is
-'Enqueues the job of a schedule now, whatever its times are and also while it is paused, and returns its id. When the
-policy of its queue allows no further job of its key, it returns the id of the job that is queued. Raises PB009 or
-22023.';
+'Enqueues a schedule''s job now, even if the schedule is paused, and returns its id. If the queue''s policy allows no
+further job of its key, returns the id of the existing job. Raises PB009 or 22023.';

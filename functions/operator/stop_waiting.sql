@@ -26,7 +26,6 @@ begin
 end;
 $$;
 comment on function pgbaton.stop_waiting(text, bigint, text) is
-'Lets a job run that waits for others, as if all of them had completed; the audit keeps the reason. It is for a job
-whose parent was cancelled or deleted and will not come back. The line of its key and its run_at still count.
-Raises PB001, PB002 (no such job in the queue), PB003 (it waits for none, or a worker has it or it ended), PB009 or
-22004.';
+'Lets a job run as if all jobs that it waits for had completed, and records the reason in the audit log. Use it when a
+parent was cancelled or deleted. The order of its key and its run_at still apply.
+Raises PB001, PB002 (no such job in the queue), PB003 (waiting for no job, running or finished), PB009 or 22004.';

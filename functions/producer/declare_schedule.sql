@@ -72,11 +72,12 @@ comment on function pgbaton.declare_schedule(
     text, text, text, text, jsonb, integer, text, text, text[], text, integer, interval, boolean, interval[], jsonb,
     jsonb
 ) is
-'Registers a schedule that is declared in code, enqueues its due jobs, and returns the wait before the next call,
-at most a minute. The arguments are those of create_schedule. Any number of processes may call it, each in its own
-transaction; each time gets one job. run_maintenance does not run such a schedule, so it stops when the calls do.
+'Registers a schedule that is declared in code, enqueues its due jobs, and returns the wait before the next call, at
+most a minute. The arguments are those of create_schedule. Any number of processes may call it, each in its own
+transaction; each scheduled time gets one job. run_maintenance does not run such a schedule, so it stops when the calls
+do.
 
-A new definition replaces the current one at once. One of the 19 before it returns only when the current one has not
-been declared for three minutes, so old workers do not undo a rolling deploy. A schedule of the same name from
-create_schedule takes precedence, and a pause is kept.
+A new definition replaces the current one immediately. Any of the 19 previous definitions is restored only when the
+current one has not been declared for three minutes, so old workers do not undo a rolling deploy. A schedule of the same
+name from create_schedule takes precedence, and a pause is kept.
 Raises PB001, PB005, PB009, PB010, PB011, 22004 or 22023.';

@@ -70,30 +70,30 @@ comment on function pgbaton.enqueue_job(
     jsonb, text, text, jsonb, bigint[], text, interval, interval
 ) is
 'Adds a job and returns its id. The job exists when your transaction commits.
-priority: larger runs first, 100 by default (150 and 30 are usual for urgent and background work);
+priority: higher runs first, 100 by default (150 and 30 are usual for urgent and background work);
 it orders keys, never jobs of one key.
-singleton_key: required in a FIFO queue, whose jobs of one key run in enqueue order. job_type, tags: workers may ask
-for them; the order of tags does not matter. run_at or delay: the job does not run before; in a FIFO queue it holds up
-its key meanwhile.
-max_attempts, retry_delay, retry_backoff, backoff_schedule: instead of the settings of the queue. A schedule of n waits
-(up to 20,000) means n retries.
-keys_if_undelivered: a list of at most 100 key paths under which the payload is stored when the job fails for good.
+singleton_key: required in a FIFO queue, where the jobs of a key run in enqueue order.
+job_type, tags: labels that workers can filter by; the order of tags does not matter.
+run_at, delay: the earliest time to run; pass at most one. In a FIFO queue the job blocks its key until then.
+max_attempts, retry_delay, retry_backoff, backoff_schedule: override the queue''s settings. A schedule of n waits (up to
+20,000) means n retries.
+keys_if_undelivered: up to 100 key paths under which the payload is stored if the job fails permanently.
 dedup_id: your own id for the job.
-on_duplicate: what happens when the queue knows the dedup_id already, or its policy allows no further job of the key.
-error raises PB006, and skip returns the id of the earlier job. With replace the new job takes the place of the earlier
-one, if nobody has claimed that, and the earlier one ends as replaced. The new job is as this call says, except that it
-inherits the position, the children and, without run_at or delay, the due time.
+on_duplicate: what happens if the dedup_id already exists in the queue, or the policy allows no further job of the key.
+error raises PB006, and skip returns the id of the earlier job. replace substitutes the new job for an unclaimed earlier
+one, which finishes as replaced. The new job has the arguments of this call, but inherits the position, the children
+and, without run_at or delay, the due time.
 
-If the earlier job was claimed, replace does not touch it: the new job waits until it has finished or failed
-permanently, or is refused with PB006 where the policy is exclusive. An earlier job that has ended is no duplicate for
-replace. The call returns the id of the new job; enqueue_jobs also says what happened.
-debounce: with replace, instead of a run_at: the job runs when no other has replaced it for so long. max_wait: but so
-long after the first of these jobs at the latest (null: there is no such limit).
-headers: an object of texts, up to 4 kB, that travels with the job, for example a trace context.
-after: ids of up to 100,000 jobs, in queues in which you may enqueue. The job is not claimable until all of them have
-completed, and not before run_at. In a FIFO queue it holds up its key meanwhile, as a job with a run_at does.
-on_failed: what becomes of the job when one of them fails for good or ends otherwise: wait (an operator retries or
-skips that one; see blocked_jobs), cancel, or run.
-Raises PB001, PB002 (a job of after is not known), PB005 (key required), PB006, PB009, PB010 (too many lanes), PB011
-(payload above 16 MB, nested deeper than 500 levels or with a number of more than 4,000 digits before the point, or
-headers above 4 kB), 2202E, 22004 or 22023.';
+If the earlier job was claimed, replace leaves it unchanged: the new job waits until it has finished or failed
+permanently, or is refused with PB006 under the policy exclusive. For replace, a finished job is not a duplicate. The
+call returns the id of the new job; enqueue_jobs also reports the outcome.
+debounce: with replace, instead of run_at: the job runs once it has not been replaced for this long.
+max_wait: the longest that debounce may defer the run, counted from the first of these jobs (null for no limit).
+headers: an object of strings, up to 4 kB, that is delivered with the job, for example a trace context.
+after: ids of up to 100,000 jobs, in queues that you may enqueue into. The job is not claimable until all of them have
+completed, nor before run_at. In a FIFO queue it blocks its key until then.
+on_failed: what happens if one of them fails permanently or finishes without completing: wait (until an operator retries
+or skips that job; see blocked_jobs), cancel, or run.
+Raises PB001, PB002 (unknown job in after), PB005 (key required), PB006, PB009, PB010 (too many lanes), PB011 (payload
+above 16 MB, nested deeper than 500 levels or with a number of more than 4,000 digits before the point, or headers above
+4 kB), 2202E, 22004 or 22023.';

@@ -14,5 +14,5 @@ begin
 end;
 $$;
 comment on function pgbaton.job_id_of(text, text) is
-'The job that a producer enqueued under its own id; null if the queue does not know the id, or no longer. Raises PB001
-or 22004.';
+'The id of the job that was enqueued with this dedup_id; null if the dedup_id is unknown or no longer retained. Raises
+PB001 or 22004.';

@@ -15,4 +15,4 @@ begin
 end;
 $$;
 comment on function pgbaton.list_subscriptions(text) is
-'Subscriptions of a queue; null: of all into which the caller may enqueue. Raises PB001 or PB009.';
+'The subscriptions of a queue (null for all that the caller may enqueue into). Raises PB001 or PB009.';

@@ -13,5 +13,5 @@ begin
 end;
 $$;
 comment on function pgbaton.subscribe(text, text) is
-'Lets the queue get a job for whatever is published to topics that fit the pattern: words with dots between, * for one
-word, # for any number of words. Does nothing when it is subscribed already. Raises PB001, 22004 or 22023.';
+'Subscribes a queue to the topics that match a pattern: dot-separated words, where * matches one word and # any number
+of words. Does nothing if the subscription exists. Raises PB001, 22004 or 22023.';

@@ -13,4 +13,4 @@ begin
 end;
 $$;
 comment on function pgbaton.unsubscribe(text, text) is
-'Ends a subscription and says whether there was one. Jobs that it has brought stay. Raises PB001 or 22004.';
+'Removes a subscription and returns whether it existed. Jobs that it delivered remain. Raises PB001 or 22004.';

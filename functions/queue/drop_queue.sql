@@ -51,7 +51,7 @@ begin
 end;
 $$;
 comment on function pgbaton.drop_queue(text, boolean) is
-'Removes a queue with its history, subscriptions, schedules and grants, and with force also with its live jobs. If a
-worker still sends something for one of those jobs, the job is not found; a job of another queue that waits for one of
-them goes on as its on_failed says. Waits for open producers, and reads all live jobs. Raises PB001, PB008 (live jobs,
-without force), PB009 (a role is narrowed to this queue alone) or 22004.';
+'Removes a queue with its history, subscriptions, schedules and grants and, with force, its live jobs. Later worker
+calls do not find those jobs, and a job in another queue that waits for one of them follows its on_failed. Waits for
+open producer transactions, and reads all live jobs. Raises PB001, PB008 (live jobs, without force), PB009 (a role is
+restricted to only this queue) or 22004.';

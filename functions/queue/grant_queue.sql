@@ -24,12 +24,12 @@ begin
 end;
 $$;
 comment on function pgbaton.grant_queue(name, text, text) is
-'Narrows a role, and every member of it, to the queues and actions (enqueue, work, operate, monitor) that are granted
-to it. Both the role that logged in and the role that was set since count: a session that is narrowed by both may do
-only what both may, so set role widens nothing. A role that may not make a call on the queue of a job is told that
-there is no such job.
+'Restricts a role and its members to the queues and actions (enqueue, work, operate, monitor) that are granted to it.
+Both the login role and the current role apply: if both are restricted, the session may do only what both may, so SET
+ROLE cannot widen access. A job in a queue where the role may not make the call is reported as not found.
 
-A role without any grant may do on every queue what its membership in the roles of pgbaton allows. As long as any role
-is narrowed, a role without a grant must itself be a member of the role that a call needs; it is not enough to run in a
-function of a member. Superusers are not narrowed. Roles are known by name: a renamed role has no grants.
-Raises PB001, PB009 (the caller is narrowed itself), 42704 (no such role), 22004 or 22023.';
+A role without any grant may do on every queue what its membership in the pgbaton roles allows. While any
+queue-restricted role exists, a role without a grant must itself be a member of the role that a call needs; running
+inside a member''s function is not enough. Superusers are never restricted. Grants are stored by role name, so a renamed
+role has none.
+Raises PB001, PB009 (the caller is queue-restricted), 42704 (no such role), 22004 or 22023.';

@@ -27,5 +27,5 @@ begin
 end;
 $$;
 comment on function pgbaton.list_queue_limits() is
-'The queues that have limits, by name, with what runs now and when the next job may start; to a role that is narrowed,
-those on which it may operate.';
+'The queues that have limits, ordered by name, with the number of running jobs and when the next job may start. A
+queue-restricted role sees those that it may operate.';

@@ -17,4 +17,4 @@ begin
 end;
 $$;
 comment on function pgbaton.list_queues() is
-'All queues with their settings, by name; to a role that is narrowed, those on which it may operate.';
+'All queues with their settings, ordered by name. A queue-restricted role sees those that it may operate.';

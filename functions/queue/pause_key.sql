@@ -27,5 +27,5 @@ begin
 end;
 $$;
 comment on function pgbaton.pause_key(text, text) is
-'Hands out no further job of the key until resume_key. Jobs that run may finish, and new jobs are still accepted.
-Raises PB001, PB003 (the policy of the queue keeps no order), 22004 or 22023.';
+'Stops claims of the key''s jobs until resume_key. Running jobs may finish, and new jobs are still accepted.
+Raises PB001, PB003 (the queue''s policy keeps no order), 22004 or 22023.';

@@ -14,5 +14,5 @@ begin
 end;
 $$;
 comment on function pgbaton.pause_queue(text) is
-'Hands out no jobs of the queue until resume_queue. New jobs are still accepted, and claimed jobs may be finished.
+'Stops claims from the queue until resume_queue. Running jobs may finish, and new jobs are still accepted.
 Raises PB001 or 22004.';

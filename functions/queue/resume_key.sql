@@ -30,5 +30,4 @@ begin
 end;
 $$;
 comment on function pgbaton.resume_key(text, text) is
-'Hands out jobs of a key again after pause_key. Raises PB001, PB003 (the policy of the queue keeps no order), 22004 or
-22023.';
+'Resumes a key after pause_key. Raises PB001, PB003 (the queue''s policy keeps no order), 22004 or 22023.';

@@ -11,5 +11,5 @@ begin
 end;
 $$;
 comment on function pgbaton.requires_key(text) is
-'Whether every job of the queue needs a singleton_key, so that a producer of many can find out beforehand.
+'Whether every job of the queue needs a singleton_key, so that a bulk producer can check in advance.
 Raises PB001 (unknown queue), PB009 (the caller may not enqueue into it) or 22004.';

@@ -33,6 +33,7 @@ begin
 end;
 $$;
 comment on function pgbaton.spark_abort(text, text, uuid) is
-'Drops the rows of a run that are staged, and returns how many there were; jobs stay. Another commit of the run that is
-under way fails with PB003. queue, write_id: only the rows of this queue or write.
+'Drops the staged rows of a run and returns how many; jobs that were already enqueued remain. A concurrent commit of the
+run fails with PB003.
+queue, write_id: only the rows of this queue or write.
 Raises 22004 or 22023.';

@@ -163,14 +163,17 @@ begin
 end;
 $$;
 comment on function pgbaton.spark_commit(text, uuid[], bigint, text, text, boolean, uuid) is
-'Makes jobs of the rows that these attempts staged, all at once and once: if the run was enqueued into a queue before,
-nothing more is added there. Returns how many jobs were added, how many rows had a dedup_id that was known, and how
-many jobs the run became when it was enqueued before.
-attempts: one for each partition, in any order. expected: how many rows they staged together. Each queue has its own
-runs; the same run_id with other keys and payloads is an error. With origin, the name of what the rows come from,
-another origin is an error, and the rows may differ unless compare_rows is true. queue: the queue of the run, for when
-nothing is staged. Jobs of one key stand in the order of order_nos, then of part and chunk_no.
-With write_id, each key must be in one part. If attempts and expected are null, the chunks that this write sent to the
-view spark_inbox are committed, each once. Whatever else the write staged is dropped.
-Raises PB002 (a job that a row waits for is gone meanwhile), PB003 (staged rows are gone or inconsistent), PB013 (the
-run was begun with other data or in partitions), 22004, 22023 and what enqueue_batch raises.';
+'Turns the rows that these attempts staged into jobs, atomically and exactly once: nothing is added to a queue that the
+run was already enqueued into. Returns the number of jobs added, of rows with a duplicate dedup_id, and of jobs that the
+run had enqueued earlier.
+attempts: one for each partition, in any order.
+expected: the total number of rows that they staged.
+origin: names the source of the rows. Runs are tracked for each queue, and reusing a run_id with different keys and
+payloads is an error. With origin, a different origin is an error, and the rows may differ unless compare_rows is true.
+queue: the queue of the run, used when nothing is staged.
+write_id: requires each key to be in one part. If attempts and expected are null, the chunks that this write sent to the
+view spark_inbox are committed, each once. Anything else that the write staged is dropped.
+
+Jobs of one key are ordered by order_nos, then part and chunk_no.
+Raises PB002 (a job that a row waits for no longer exists), PB003 (staged rows are missing or inconsistent), PB013 (the
+run was started with different data or in partitions), 22004, 22023 and what enqueue_batch raises.';

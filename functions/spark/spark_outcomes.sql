@@ -41,7 +41,7 @@ begin
 end;
 $$;
 comment on function pgbaton.spark_outcomes(text, bigint, bigint) is
-'What became of the jobs of one of the caller''s runs: one row for each, in the order of their ids; all, or those of a
-range that spark_ranges returned. A job that waits or runs has no ended_at. A state of null means that the job is gone
-with its retention, or deleted.
+'The outcomes of the jobs of one of the caller''s runs, ordered by id: all of them, or those of a range from
+spark_ranges. A waiting or running job has no ended_at. The state is null for a job that is past retention or was
+deleted.
 Raises 42704 (no such run), 22004 or 22023.';

@@ -74,6 +74,6 @@ begin
 end;
 $$;
 comment on function pgbaton.spark_report(text) is
-'How far one of the caller''s runs is: a row for each queue that got jobs of it. Reads the jobs of the run that are
-still there.
+'The progress of one of the caller''s runs, with a row for each queue that received its jobs. Reads the jobs of the run
+that still exist.
 Raises 42704 (no such run), 22004 or 22023.';

@@ -15,6 +15,6 @@ begin
 end;
 $$;
 comment on function pgbaton.spark_run(text) is
-'What a run has enqueued into the queues of the caller: its parts, the jobs that each became, and the rows whose
-dedup_id was known. A run of spark_commit is part 0 alone. No row for a run that is not known or was forgotten.
+'What a run has enqueued into the caller''s queues: its parts, with the number of jobs and of rows with a duplicate
+dedup_id in each. A run from spark_commit has only part 0. Returns no row for an unknown or forgotten run.
 Raises 22004 or 22023.';

@@ -34,7 +34,7 @@ begin
 end;
 $$;
 comment on function pgbaton.spark_unended(text, bigint) is
-'Whether jobs of one of the caller''s runs wait or run: null when all have ended, as job_outcomes sees it, otherwise
-the place from which on to look again, to be passed as after. One call looks at 1,000 statements or chunks at most, and
-then returns the next place.
+'Checks whether one of the caller''s runs has waiting or running jobs. Returns null if all have finished, as
+job_outcomes defines it, and otherwise the position to pass as after in the next call. One call examines at most 1,000
+statements or chunks, and then returns the next position.
 Raises 42704 (no such run), 22004 or 22023.';

@@ -40,10 +40,10 @@ begin
 end;
 $$;
 comment on function pgbaton.ended_jobs(jsonb, jsonb, text, bigint, bigint) is
-'The jobs that ended or failed between two offsets of ended_jobs_offset (after the first, up to the second), of a queue
-(null: of all that the caller may monitor), and of a range of ended_jobs_ranges. A job that failed and is retried,
-deleted or dropped by retention before it is read does not come. A job that was given up (unknown_stopped) and
-completed after all comes once in each state, and so does a failed one that an operator skips.
-Reads what ended or failed since an hour before after, and what vacuum has not summarized yet.
-Raises PB001, PB009, 22004 or 22023 for a value that is no offset, 55000 for an offset of another server, or for an
-until that this transaction does not reach: it began earlier, or reads from a replica that is behind.';
+'The jobs that finished or failed between two offsets from ended_jobs_offset (the first exclusive, the second
+inclusive), in a queue (null for all that the caller may monitor) and a range from ended_jobs_ranges. A failed job that
+is retried, deleted or removed by retention before it is read is not returned. A job that became unknown_stopped and
+then completed is returned once in each state, and so is a failed job that an operator skips.
+Reads what finished or failed since an hour before after, and what vacuum has not summarized yet.
+Raises PB001, PB009, 22004 or 22023 for an invalid offset, or 55000 for an offset of another server or an until that is
+ahead of this transaction (it began earlier, or reads from a lagging replica).';

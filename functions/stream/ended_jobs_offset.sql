@@ -43,11 +43,12 @@ begin
 end;
 $$;
 comment on function pgbaton.ended_jobs_offset(jsonb, text) is
-'How far one can read in the stream of jobs that ended or failed: up to the oldest transaction that is still open. Each
-job is between two offsets once for each time it ended or failed, however late its transaction commits.
-after: the offset up to which was read; it is returned as it is when no job has ended since (of the queue; null: of
-those that the caller may monitor). {} is the beginning; null (the default) gives the offset behind everything that
-began before now.
+'The offset up to which the stream of finished and failed jobs can be read, which is bounded by the oldest open
+transaction. A job appears between two offsets once for each time that it finished or failed, however late its
+transaction commits.
+after: the offset already read. It is returned unchanged if no job has finished since then in the queue (null for all
+that the caller may monitor). {} is the beginning; null (the default) returns the offset after everything that began
+before now.
 
-Reads what ended or failed since an hour before after, and what vacuum has not summarized yet.
-Raises PB001, PB009, 22023 for a value that is no offset, 55000 for an offset of another server.';
+Reads what finished or failed since an hour before after, and what vacuum has not summarized yet.
+Raises PB001, PB009, 22023 for an invalid offset, or 55000 for an offset of another server.';

@@ -85,11 +85,12 @@ $$;
 comment on function pgbaton.complete_and_claim(
     bigint[], bigint, text, text[], text[], text[], integer, interval, jsonb[]
 ) is
-'complete_jobs and then claim_job_batch in one call: ends the jobs of the last batch as completed and leases the next
-one. Returns a row for each job that was not completed, in input order, with its verdict as of complete_jobs, and then
-a row with the verdict claimed for each job that is leased now. A key that a completed job held is passed on before
-the claim.
-Without job_ids (''{}'', the first time) it only claims.
-A claim that fails does not take the completions back: it brings no jobs and a warning, and the next claim raises.
+'complete_jobs followed by claim_job_batch in one call: completes the previous batch and leases the next one. Returns a
+row for each job that was not completed, in input order, with its verdict from complete_jobs, and then a row with the
+verdict claimed for each newly leased job. The keys of completed jobs are passed on before the claim. With empty job_ids
+(''{}''), as on the first call, it only claims.
+
+If the claim fails, the completions are kept: the call returns no jobs and sends a warning, and the next claim raises
+the error.
 Raises 22004, 22023, 2202E or PB011 for a bad argument, before anything is completed; without job_ids also PB001 and
-PB009, as claim_job_batch does; 40001 under an older snapshot.';
+PB009, as claim_job_batch does; 40001 under REPEATABLE READ or SERIALIZABLE.';

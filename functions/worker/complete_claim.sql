@@ -42,6 +42,6 @@ begin
 end;
 $$;
 comment on function pgbaton.complete_claim(bigint) is
-'Ends all jobs that a claim still holds as completed and returns how many, 0 when none is left. Jobs whose lease has
-ended count too, as long as nobody else has them. Jobs that were finished one by one before are not touched. Raises
-22004 for a null token.';
+'Completes all jobs that a claim still holds and returns how many, 0 if none is left. This includes jobs whose lease has
+expired, unless they were claimed again. Jobs that were already finished individually are unchanged. Raises 22004 for a
+null token.';

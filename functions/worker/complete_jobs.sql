@@ -20,10 +20,9 @@ begin
 end;
 $$;
 comment on function pgbaton.complete_jobs(bigint[], bigint, jsonb[]) is
-'Ends jobs as completed, each with its result (null: none). One verdict for each id in input order: ok,
-lease_lost, invalid_state (for example completed before) or not_found; one refused job does not hinder the
-others.
-lease_token: of the claim; jobs of a FIFO queue are refused without it. When the lease has ended and a job was taken
-back, the last token still counts until somebody else claims the job.
-Raises 22004 for a null in job_ids, 2202E for arrays of different lengths, PB011 for a result that
-complete_job would refuse; then none is completed, and the message says which result it is.';
+'Completes jobs, each with its result (null for none). Returns a verdict for each id in input order: ok, lease_lost,
+invalid_state (for example already completed) or not_found. A refused job does not affect the others.
+lease_token: from the claim; required for jobs of a FIFO queue. After the lease has expired and a job was recovered, the
+token stays valid until the job is claimed again.
+Raises 22004 for a null in job_ids, 2202E for arrays of different lengths, or PB011 for a result that complete_job would
+refuse; then no job is completed, and the message identifies the result.';

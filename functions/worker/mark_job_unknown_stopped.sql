@@ -24,5 +24,6 @@ begin
 end;
 $$;
 comment on function pgbaton.mark_job_unknown_stopped(bigint, text) is
-'Ends a job as unknown_stopped, when nobody knows whether it still runs. If it held its key, the next job runs. A late
-completion by its worker is still accepted. Raises PB002 (no such job), PB003 (not running or recovered) or 22004.';
+'Finishes a job as unknown_stopped, for when it is not known whether it is still running. If it held its key, the next
+job runs. A late completion by its worker is still accepted. Raises PB002 (no such job), PB003 (neither running nor
+recovered) or 22004.';

@@ -17,6 +17,6 @@ begin
 end;
 $$;
 comment on function pgbaton.mark_worker_unresponsive(text) is
-'Takes all jobs from a worker and returns how many. Running jobs run again, or are failed when no attempt is left; jobs
-that are being cancelled end as unknown_stopped. Calls of the worker with its old lease are refused.
+'Takes all jobs from a worker and returns how many. Running jobs run again, or fail if no attempt is left; jobs that are
+being cancelled become unknown_stopped. The worker''s calls with its old lease are refused.
 Raises 22004 or 22023.';

@@ -29,8 +29,8 @@ begin
 end;
 $$;
 comment on function pgbaton.parent_outcomes(bigint, bigint) is
-'The outcomes of the jobs for which a running job has waited, each with its result and last error, in the order of
-their ids; no rows for a job that waited for none. It is for the worker that runs the job; a worker that is narrowed to
-queues learns nothing of jobs in queues where it may neither work nor look. The outcomes are kept as long as the job
-lives. lease_token: of the claim; null is not checked. Raises PB002 (no such job), PB003 (not running), PB004 (lease
-lost) or 22004.';
+'The outcomes of the jobs that a running job waited for, each with its result and last error, ordered by id; no rows if
+it had no dependencies. It is meant for the worker that runs the job. A queue-restricted worker learns nothing about
+jobs in queues that it may neither work on nor monitor. The outcomes are kept while the job is live.
+lease_token: from the claim; null skips the check.
+Raises PB002 (no such job), PB003 (not running), PB004 (lease lost) or 22004.';

@@ -78,15 +78,17 @@ begin
 end;
 $$;
 comment on function pgbaton.run_maintenance(boolean) is
-'Upkeep for once a minute, cheap when there is nothing to do: runs schedules, deletes finished jobs past their retention
-and unused lanes, makes due jobs claimable, recovers ended leases, passes on keys, repairs what a crash has left,
-expires dead letters, logs long blocks, forgets workers that were silent for a day, and removes the daily partitions of
-earlier versions. Returns what it did (partitions_added is always 0); a narrowed role only learns which steps failed.
+'Runs maintenance. Call it once a minute; it is cheap when there is nothing to do. It runs schedules, deletes unused
+lanes and finished jobs past retention, makes due jobs claimable, recovers expired leases, passes on keys, repairs state
+left by a crash, expires dead letters, logs long blocks, forgets workers that have been silent for a day, and removes
+the daily partitions of earlier versions. Returns what it did (partitions_added is always 0); a queue-restricted role
+sees only which steps failed.
 
-It does nothing while another session is at it, while sequences are behind or, with once_a_minute, as each Worker calls
-it, when it was done since the full minute. Call it in its own transaction, under READ COMMITTED. Retention takes up to
-five seconds of a call, or a third of statement_timeout; a step that reaches the timeout fails alone.
+It does nothing while another session is running it or while sequences are behind. With once_a_minute, which each Worker
+passes, it also does nothing if it has already run in the current clock minute. Call it in its own transaction, under
+READ COMMITTED. Retention takes up to five seconds of a call, or a third of statement_timeout; a step that reaches the
+timeout fails alone.
 
-Each step is independent of the others, and so is each row in it; it waits at most 200 ms for a lock. A failure does
-not hinder the others: it is named under failed with its SQLSTATE and message, and health() warns until it is done. A
-row that failed is tried again after ten minutes.';
+Steps, and the rows within a step, are independent, and wait at most 200 ms for a lock. A failure does not affect the
+others: it is listed under failed with its SQLSTATE and message, and health() warns until it succeeds. A failed row is
+retried after ten minutes.';

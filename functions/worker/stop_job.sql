@@ -25,7 +25,8 @@ begin
 end;
 $$;
 comment on function pgbaton.stop_job(bigint, text, bigint) is
-'Ends a running or recovered job as stopped, with a message that may be empty. lease_token: of the claim;
-required in a FIFO queue, where the next job of the key then runs. The last token still counts after the lease has
-ended, until somebody else claims the job.
+'Finishes a running or recovered job as stopped, with a message that may be empty. In a FIFO queue, the next job of its
+key then runs.
+lease_token: from the claim; required in a FIFO queue. After the lease has expired, the token stays valid until the job
+is claimed again.
 Raises PB002 (no such job), PB003 (not running), PB004 (lease lost) or 22004.';

@@ -24,6 +24,7 @@ begin
 end;
 $$;
 comment on function pgbaton.stop_job_with_retry(bigint, text, bigint) is
-'Ends a job that failed while it was being cancelled: as stopped, with its message, and with one retry more counted.
-lease_token: of the claim; required in a FIFO queue.
+'Finishes a job that failed while it was being cancelled: it becomes stopped, with its message, and one more retry is
+counted.
+lease_token: from the claim; required in a FIFO queue.
 Raises PB002 (no such job), PB003 (not being cancelled), PB004 (lease lost), 22004 or 22023.';

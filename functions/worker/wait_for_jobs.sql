@@ -19,16 +19,16 @@ begin
 end;
 $$;
 comment on function pgbaton.wait_for_jobs(text, text[], text[], text[], interval, out text, out interval) is
-'Says that a worker goes to sleep until there is work for it. The worker calls this in its own transaction, sleeps for
-wait or until it is notified on channel, and then calls this again or claims; when wait is 0, at once. The channel
-stays the same for a role and worker_id: listen first, then call again.
+'Registers an idle worker for notifications. Call it in its own transaction, sleep for wait or until notified on
+channel, and then claim or call it again; if wait is 0, do so immediately. The channel is constant for a role and
+worker_id: listen first, then call again.
 
-A call that makes a job of the worker''s filter claimable, or due before the wait is over, notifies the worker in that
-commit, once: until the worker calls again it gets no further notification.
+A transaction that makes a job matching the worker''s filter claimable, or due before the wait is over, notifies the
+worker on commit. The worker gets no further notification until it calls again.
 
-wait ends at the next due time, at the end of a lease, or when a rate allows the next start in its queues; it is never
-longer than max_wait (default: 30 s). It is 0.2 s at most on the first call after a claim or a notification, and as
-long as an open transaction may make a job claimable without having seen that the worker sleeps.
+wait lasts until the next due time, lease expiry, or start that a rate limit allows in its queues, and never exceeds
+max_wait (30 s by default). It is at most 0.2 s on the first call after a claim or a notification, and while an open
+transaction could make a job claimable without seeing the registration.
 
-It does the upkeep that a claim does.
+It does the same maintenance as a claim.
 Raises PB001, PB009, 2202E, 22004 or 22023.';

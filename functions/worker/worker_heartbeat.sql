@@ -38,6 +38,8 @@ begin
 end;
 $$;
 comment on function pgbaton.worker_heartbeat(text, integer, text[]) is
-'Notes that a worker lives; there is one row for each worker. capacity: how many jobs it can run at once; tags: what it
-asks for. Returns the ids of its jobs that somebody cancelled: stop them and acknowledge. For callers whom grants
-narrow to other queues, a worker of the same name is another worker. Raises PB009, 2202E, 22004 or 22023.';
+'Records a worker''s heartbeat, in one row for each worker. Returns the ids of its jobs that were cancelled: stop them
+and acknowledge. Worker names are scoped to the caller''s set of granted queues.
+capacity: how many jobs it can run concurrently.
+tags: the tags that it filters by.
+Raises PB009, 2202E, 22004 or 22023.';

@@ -35,8 +35,8 @@ left join lateral (
 ) as r on true
 where q.name = any(array(select pgbaton.granted_queues('monitor')));
 comment on view pgbaton.live_jobs is
-'One row for each job that has not ended, with its state and payload. Jobs that are stored together share a range_id,
-the first of their ids: ranges of it cut all jobs into parts that can be read side by side.';
+'One row for each live job, with its state and payload. Jobs that are stored together share a range_id, the first of
+their ids; ranges of range_id split the jobs into parts that can be read in parallel.';
 
 create or replace view pgbaton.finished_jobs with (security_barrier) as
 select
@@ -67,10 +67,10 @@ left join lateral (
 ) as r on true
 where q.name = any(array(select pgbaton.granted_queues('monitor')));
 comment on view pgbaton.finished_jobs is
-'One row for each job that has ended, with its payload and result; range_id is as in live_jobs. When statistics were
-gathered in a nearly empty database, PostgreSQL takes the tables for smaller than they are. As long as they are small, a
-query for one id then reads up to some 30,000 rows of history, and one for a range up to some 900 reports a job.
-get_job(), find_jobs() and list_jobs() read only what they return.';
+'One row for each finished job, with its payload and result; range_id is as in live_jobs. If statistics were gathered in
+a nearly empty database, PostgreSQL underestimates the tables. While they are small, a query for one id then reads up to
+about 30,000 rows of history, and a query for a range up to about 900 reports per job. get_job(), find_jobs() and
+list_jobs() read only what they return.';
 
 create or replace view pgbaton.jobs with (security_barrier) as
 select
@@ -85,7 +85,7 @@ select
     f.retry_count, f.last_error, f.range_id
 from pgbaton.finished_jobs as f;
 comment on view pgbaton.jobs is
-'One row for each job, live or ended; range_id is as in live_jobs. Reads as finished_jobs does.';
+'One row for each live or finished job; range_id is as in live_jobs. Reads as finished_jobs does.';
 
 create or replace view pgbaton.long_blocked_keys with (security_barrier) as
 select
@@ -95,5 +95,4 @@ from pgbaton.key_block as b
 inner join pgbaton.queue as q on b.queue_id = q.id
 where q.name = any(array(select pgbaton.granted_queues('monitor')));
 comment on view pgbaton.long_blocked_keys is
-'Keys that were blocked for more than five minutes in the last 30 days; ended_at is null for those that still
-are.';
+'Keys that were blocked for more than five minutes in the last 30 days; ended_at is null if they are still blocked.';

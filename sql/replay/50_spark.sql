@@ -19,13 +19,13 @@ select
 from pgbaton.inbox_row as r
 where false;
 comment on view pgbaton.enqueue_inbox is
-'Each row that is inserted here becomes a job: the way in for tools that can only write tables. The view is always
-empty. queue is needed. payload, priority, singleton_key, job_type, tags, run_at, dedup_id, after and on_failed are
-parameters of enqueue_job, where null is the default; a row whose dedup_id is known becomes no job. order_no orders the
-rows of one statement; without it their input order counts.
-run_id, part and parts belong together: the rows are the partition number part, of parts partitions, of a run. A
-partition is one transaction and is enqueued once: when it comes again, its rows become no jobs.
-Raises what enqueue_batch raises, PB002 (a job of after is not known), or PB013 (the run has other partitions), and then
+'Each row inserted here becomes a job, for tools that can only write to tables. The view is always empty. queue is
+required. payload, priority, singleton_key, job_type, tags, run_at, dedup_id, after and on_failed are parameters of
+enqueue_job, with null for the default; a row with a duplicate dedup_id is skipped. order_no orders the rows of one
+statement, which otherwise keep their input order.
+run_id, part and parts are used together: the rows form partition number part of a run with parts partitions. A
+partition is one transaction and is enqueued once; if it is sent again, its rows are skipped.
+Raises what enqueue_batch raises, PB002 (unknown job in after), or PB013 (the run has different partitions); then
 nothing of the statement is enqueued.';
 
 -- Spark looks at the columns before it writes.

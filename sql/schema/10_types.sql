@@ -2,10 +2,9 @@ create type pgbaton.queue_policy as enum (
     'standard', 'short', 'singleton', 'stately', 'exclusive', 'fifo'
 );
 comment on type pgbaton.queue_policy is
-'What jobs of a queue that share a singleton_key may do side by side.
-standard: the key has no meaning; short: at most one of a key waits to run; singleton: at most one runs;
-stately: at most one in each state; exclusive: at most one at all; fifo: they run one at a time in enqueue
-order.';
+'The concurrency rule for jobs of a queue that share a singleton_key. standard: the key is ignored; short: at most one
+waits to run; singleton: at most one runs; stately: at most one is in each state; exclusive: at most one exists; fifo:
+they run one at a time, in enqueue order.';
 
 create type pgbaton.on_exhausted as enum ('block', 'continue');
 comment on type pgbaton.on_exhausted is
@@ -30,8 +29,8 @@ create type pgbaton.job_options as (
     headers jsonb
 );
 comment on type pgbaton.job_options is
-'Options of one job that differ from those of its queue; a null field means the queue decides. headers: texts by
-name that travel with the job, for example a trace context; null is none.';
+'Options of one job that override those of its queue; a null field uses the queue''s setting. headers: named strings
+that are delivered with the job, for example a trace context; null for none.';
 
 create type pgbaton.claimed_job as (
     id bigint,
@@ -86,7 +85,7 @@ create type pgbaton.job_info as (
     headers jsonb
 );
 comment on type pgbaton.job_info is
-'All that is known of one job, live or final. worker_id and claimed_at are those of its last claim.';
+'All details of a live or finished job. worker_id and claimed_at are those of its last claim.';
 
 create type pgbaton.job_outcome as (
     job_id bigint,
@@ -97,8 +96,8 @@ create type pgbaton.job_outcome as (
     ended_at timestamptz
 );
 comment on type pgbaton.job_outcome is
-'How a job ended: its final state, or failed for a dead letter, which an operator may still run again; its result and
-last error. A state of null: there is no such job.';
+'The outcome of a job: its final state (or failed for a dead letter, which an operator may still retry), result and last
+error. The state is null if there is no such job.';
 
 create type pgbaton.verdict as (
     ordinal integer,
@@ -137,9 +136,9 @@ create type pgbaton.enqueue_outcome as (
     outcome text
 );
 comment on type pgbaton.enqueue_outcome is
-'What enqueue_jobs did with its ordinal-th job: enqueued, duplicate (job_id is the earlier job), replaced (it stands in
-the place of an earlier one), behind (an earlier one was claimed and has not ended: it waits as the policy of the queue
-says), or "rejected: " and why (the policy allows no further job of the key, and job_id is null).';
+'What enqueue_jobs did with its ordinal-th job: enqueued, duplicate (job_id is the earlier job), replaced (it replaced
+an earlier job), behind (an earlier job was claimed and has not finished, so it waits as the queue''s policy requires),
+or "rejected: " and the reason (the policy allows no further job of the key, and job_id is null).';
 
 create type pgbaton.queue_info as (
     queue text,
@@ -162,9 +161,9 @@ comment on type pgbaton.queue_info is 'A queue and its settings.';
 
 create type pgbaton.limit_kind as enum ('running', 'rate', 'burst', 'key', 'key_rate', 'key_burst');
 comment on type pgbaton.limit_kind is
-'What a limit of a queue counts. running: jobs that are with workers; rate: starts within an interval; burst: starts
-within a part of that interval; key: jobs of one key that are with workers; key_rate: starts of one key within an
-interval; key_burst: the same within a part of that interval.';
+'What a queue limit counts. running: leased jobs; rate: starts within an interval; burst: starts within a part of that
+interval; key: leased jobs of one key; key_rate: starts of one key within an interval; key_burst: the same within a part
+of that interval.';
 
 create type pgbaton.queue_limits as (
     queue text,
@@ -180,8 +179,8 @@ create type pgbaton.queue_limits as (
     key_rate_burst integer
 );
 comment on type pgbaton.queue_limits is
-'The limits of a queue. running: jobs that are with workers now, null without max_running. next_start_at: when the rate
-of the queue lets the next job start, null when it does now or when there is no rate.';
+'The limits of a queue. running: currently leased jobs, null without max_running. next_start_at: when the rate limit
+allows the next start; null if it does now, or if there is no rate limit.';
 
 create type pgbaton.blocked_key as (
     queue text,
@@ -195,8 +194,8 @@ create type pgbaton.blocked_key as (
     next_run_at timestamptz
 );
 comment on type pgbaton.blocked_key is
-'A key of a FIFO queue and the job that holds it. waiting_count jobs stand behind it; next_run_at is when the
-holder runs again by itself, null if it will not.';
+'A key of a FIFO queue and the job that holds it. waiting_count: jobs waiting behind it; next_run_at: when the holder
+runs again automatically, null if it will not.';
 
 create type pgbaton.queue_stat as (
     queue text,
@@ -211,8 +210,8 @@ create type pgbaton.queue_stat as (
     oldest_ready_age interval
 );
 comment on type pgbaton.queue_stat is
-'Jobs of a queue by what they are doing. pending: claimable now; scheduled: run_at in the future;
-waiting: behind another job of the key; retrying: between two attempts; dlq: failed; total: all live jobs.';
+'Jobs of a queue by state. pending: claimable now; scheduled: run_at in the future; waiting: behind another job of the
+key; retrying: between two attempts; dlq: failed; total: all live jobs.';
 
 create type pgbaton.job_stats as (
     tags text[],
@@ -242,14 +241,15 @@ create type pgbaton.dead_job as (
     holds_key boolean
 );
 comment on type pgbaton.dead_job is
-'A failed job: its payload, its last error, and whether it holds up its key.';
+'A failed job: its payload, its last error, and whether it blocks its key.';
 
 create type pgbaton.kv_entry as (
     key text[],
     value jsonb,
     updated_at timestamptz
 );
-comment on type pgbaton.kv_entry is 'A payload stored under a key path when its job failed for good.';
+comment on type pgbaton.kv_entry is
+'A payload stored under a key path when its job failed permanently.';
 
 create type pgbaton.subscription_info as (
     queue text,
@@ -269,8 +269,8 @@ create type pgbaton.fifo_stat as (
     is_paused boolean
 );
 comment on type pgbaton.fifo_stat is
-'A key of a FIFO queue: how many jobs it has, which one holds it, how often that one was retried, and since
-when it holds the others up.';
+'A key of a FIFO queue: its number of jobs, the job that holds it, that job''s retries, and how long it has blocked the
+others.';
 
 create type pgbaton.health_check as (
     check_name text,
@@ -298,4 +298,4 @@ create type pgbaton.schedule_info as (
     last_error text
 );
 comment on type pgbaton.schedule_info is
-'A schedule: what it enqueues, when it does so next and what it did last.';
+'A schedule: what it enqueues, its next run and the result of its last run.';

@@ -122,7 +122,7 @@ create type pgbaton.run_outcome as (
     result jsonb
 );
 comment on type pgbaton.run_outcome is
-'What became of a job of a run; attempt: attempts made, last_error: of the last that failed.';
+'The outcome of a job of a run. attempt: attempts made; last_error: of the last failed attempt.';
 
 create type pgbaton.run_report as (
     queue text,
@@ -137,9 +137,9 @@ create type pgbaton.run_report as (
     errors jsonb
 );
 comment on type pgbaton.run_report is
-'How far a run is in a queue: its jobs that wait (for a retry too), run, have failed for good, were completed, or ended
-otherwise; gone: deleted, or dropped with their retention. p95: from claim to end of the completed ones, which 95 of 100
-do not exceed. errors: of the failed ones, [{"error": first 200 characters, "jobs": how many}], the 20 most frequent.';
+'The progress of a run in a queue: its jobs that are waiting (including for a retry), running, permanently failed,
+completed, or otherwise finished. gone: deleted or past retention. p95: 95th percentile of the time from claim to
+completion. errors: the 20 most frequent errors of failed jobs, as [{"error": first 200 characters, "jobs": count}].';
 
 -- Rows that wait for spark_commit ------------------------------------------------------------------
 -- Unlogged: rows that are lost with the server are missed by spark_commit, and the run starts again.

@@ -16,10 +16,10 @@ create type pgbaton.live_stat as (
     max_retry_count integer
 );
 comment on type pgbaton.live_stat is
-'Live jobs of a queue by what they are doing. pending: claimable now; scheduled: run_at in the future; waiting:
-behind another job of the key; processing: with a worker; retrying: between two attempts; recovered: taken back
-from a worker that was gone, to run again; dlq: failed. blocked_keys: held by a job that has failed or waits to be
-retried; longest_block: since the last attempt of such a job; max_retry_count: most retries of such a job.';
+'Live jobs of a queue by state. pending: claimable now; scheduled: run_at in the future; waiting: behind another job of
+the key; processing: leased; retrying: between two attempts; recovered: taken from a lost worker, to run again; dlq:
+failed. blocked_keys: held by a job that has failed or awaits a retry; longest_block: time since the last attempt of
+such a job; max_retry_count: most retries of such a job.';
 
 create type pgbaton.worker_info as (
     worker_id text,
@@ -55,12 +55,12 @@ create type pgbaton.job_total as (
     wait_seconds double precision
 );
 comment on type pgbaton.job_total is
-'What a queue did so far. completed to unknown_stopped: jobs by their final state; bounds: upper bounds, in
-seconds, of the classes of the histograms, the last class has none. run: ended jobs by the time from their last
-claim to their end; blocked: jobs of FIFO queues that failed at least once by the time from their first failure
-until they let their key go. lease_losses: jobs that were taken back because their lease had ended. wait: ended jobs by
-the time from when they were enqueued, or were due if that was later, to their last claim; jobs that were enqueued and
-ended together by that of the first of them.';
+'Cumulative totals of a queue. completed to unknown_stopped: jobs by final state; bounds: upper bounds of the histogram
+buckets in seconds, with an unbounded last bucket. run: finished jobs by the time from their last claim to their finish;
+blocked: jobs of FIFO queues that failed at least once, by the time from their first failure until they released their
+key. lease_losses: jobs that were recovered because their lease expired. wait: finished jobs by the time from their
+enqueue, or due time if later, to their last claim; jobs that were enqueued and finished together use the time of the
+first of them.';
 
 -- Without a foreign key: a queue that is dropped while it is counted would fail the count.
 create table pgbaton.job_count (

@@ -29,8 +29,8 @@ create type pgbaton.ended_job as (
     result jsonb
 );
 comment on type pgbaton.ended_job is
-'A job that ended or failed: the columns of the view finished_jobs. finished_at of a failed one, which may still be
-retried, is when it failed.';
+'A job that finished or failed, with the columns of the view finished_jobs. For a failed job, which may still be
+retried, finished_at is when it failed.';
 
 create type pgbaton.id_range as (
     first_id bigint,

@@ -9,8 +9,8 @@ create type pgbaton.job_attempt as (
     error_stack text
 );
 comment on type pgbaton.job_attempt is
-'An attempt of a job. outcome: failed; running; lost, when the job was taken from its worker; or the final state in
-which it ended the job. Of an attempt that was lost before the last one only the number is known.';
+'An attempt of a job. outcome: failed; running; lost, if the job was taken from its worker; or the job''s final state.
+For a lost attempt other than the last one, only the number is known.';
 
 create type pgbaton.listed_job as (
     id bigint,
@@ -33,8 +33,8 @@ create type pgbaton.listed_job as (
     holds_key boolean
 );
 comment on type pgbaton.listed_job is
-'A job in a list: without its payload, and with at most 1,000 characters of its last error. ended_at: when it ended or
-failed. resolution: what became of one that had failed: skipped, deleted, requeued, purged or expired.';
+'A job in a list, without its payload and with at most 1,000 characters of its last error. ended_at: when it finished or
+failed. resolution: how a failed job was resolved: skipped, deleted, requeued, purged or expired.';
 
 create type pgbaton.job_range as (
     lo bigint,
@@ -88,14 +88,15 @@ create type pgbaton.audit_entry as (
     reason text
 );
 comment on type pgbaton.audit_entry is
-'What somebody did: the function that was called, by which role, with which queue, job and key, and why.';
+'An audit log entry: the function that was called, the role, the queue, job and key, and the reason.';
 
 create type pgbaton.paused_key_info as (
     queue text,
     singleton_key text,
     paused_at timestamptz
 );
-comment on type pgbaton.paused_key_info is 'A key of which no job is handed out, and since when.';
+comment on type pgbaton.paused_key_info is
+'A paused key, and when it was paused.';
 
 -- list_audit: what was done to a queue and to a job.
 create index audit_queue_idx on pgbaton.audit (queue, id);

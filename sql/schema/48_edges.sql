@@ -68,9 +68,9 @@ create type pgbaton.job_dependency as (
     is_settled boolean
 );
 comment on type pgbaton.job_dependency is
-'job_id waits for waits_for, or did. queue, state and resolution are those of the other job than the one that was asked
-about; on_failed is null once job_id waits no more, and supersede if it waits for a claimed job that it could not
-replace; is_settled: it does not wait for that job any more.';
+'job_id waits or waited for waits_for. queue, state and resolution describe the other job, not the one that was queried.
+on_failed is null once job_id no longer waits, and supersede if it waits for a claimed job that it could not replace.
+is_settled: it no longer waits for that job.';
 
 create type pgbaton.blocked_job as (
     queue text,
@@ -83,4 +83,4 @@ create type pgbaton.blocked_job as (
     blocked_since timestamptz
 );
 comment on type pgbaton.blocked_job is
-'A job that waits for one that failed, or that ended without having completed: which one, its state and last error.';
+'A job that waits for one that failed or finished without completing, with that job''s id, state and last error.';
