@@ -19,7 +19,7 @@ TITLES = {
     "worker": "Working",
     "operator": "Operating",
     "monitor": "Watching",
-    "stream": "Streams of ended jobs",
+    "stream": "Streams of finished jobs",
     "spark": "Spark",
 }
 INTRO = """\
