@@ -31,7 +31,11 @@ begin
         end if;
     end if;
     update pgbaton.queue as q
-    set policy = case when enabled then 'fifo'::pgbaton.queue_policy else 'standard' end
+    set policy = case when enabled then 'fifo'::pgbaton.queue_policy else 'standard' end,
+        is_reordered = enabled and exists (
+            select from only pgbaton.span as s
+            where s.queue_id = q.id and s.singleton_key is not null and s.held_key is null and s.state <> 'waiting'
+        )
     where q.id = v_queue.id;
     perform pgbaton._audit('set_fifo_mode', queue, null, null, enabled::text);
 end;

@@ -54,7 +54,8 @@ begin
         retry_delay = v_new.retry_delay, retry_backoff = v_new.retry_backoff,
         retry_delay_max = v_new.retry_delay_max, backoff_schedule = v_new.backoff_schedule, lease = v_new.lease,
         retention = v_new.retention, dead_letter_retention = v_new.dead_letter_retention,
-        max_lanes = v_new.max_lanes, description = v_new.description
+        max_lanes = v_new.max_lanes, description = v_new.description,
+        is_reordered = v_old.is_reordered or (v_old.policy = 'fifo' and v_old.on_exhausted <> v_new.on_exhausted)
     where q.id = v_old.id;
     if v_new.policy = 'fifo' and on_exhausted = 'continue' then
         perform pgbaton._unblock_keys(v_old.id);

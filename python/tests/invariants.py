@@ -150,6 +150,14 @@ RULES: dict[str, LiteralString] = {
                     where p.queue_id = s.queue_id and p.singleton_key = s.held_key
                 ))
     """,
+    "no job is ahead of its key's holder, where the search for the next one starts": """
+        select s.lo, s.state, h.lo from only pgbaton.span as h
+        inner join pgbaton.queue as q on q.id = h.queue_id
+        inner join only pgbaton.span as s
+            on s.queue_id = h.queue_id and s.singleton_key = h.held_key
+        where q.policy = 'fifo' and q.on_exhausted = 'block' and not q.is_reordered
+            and s.key_position < h.key_position
+    """,
     "a failed job waits for no time": """
         select s.lo, s.ready, s.run_at from pgbaton.span as s
         where s.state = 'failed' and (s.ready or s.run_at is not null)

@@ -35,7 +35,8 @@ create table pgbaton.queue (
     description text,
     is_paused boolean not null default false,
     created_at timestamptz not null,
-    is_limited boolean not null default false
+    is_limited boolean not null default false,
+    is_reordered boolean not null default false
 );
 comment on table pgbaton.queue is 'Queues and their defaults. Small and read by every call.';
 comment on column pgbaton.queue.id is
@@ -57,6 +58,8 @@ comment on column pgbaton.queue.description is 'A note for people.';
 comment on column pgbaton.queue.is_paused is 'A paused queue takes jobs and hands out none.';
 comment on column pgbaton.queue.created_at is 'When it was made.';
 comment on column pgbaton.queue.is_limited is 'Whether it has rows in queue_limit.';
+comment on column pgbaton.queue.is_reordered is
+'Whether an earlier setting let jobs overtake others of their key, which may now stand ahead of the holder.';
 
 create table pgbaton.lane (
     id integer generated always as identity primary key,

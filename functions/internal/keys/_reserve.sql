@@ -44,7 +44,9 @@ begin
                         and (v_is_fresh or not pgbaton._may_be_own(s.xmin)) as fits
                     from only pgbaton.span as s
                     where s.queue_id = queue.id and s.singleton_key = h.singleton_key and s.state = 'waiting'
-                        and s.key_position >= case when queue.on_exhausted = 'block' then h.key_position else 0 end
+                        and s.key_position >= case
+                            when queue.on_exhausted = 'block' and not queue.is_reordered then h.key_position else 0
+                        end
                     order by s.queue_id, s.singleton_key, s.key_position
                     limit h.room
                 ) as n
