@@ -172,3 +172,26 @@ def test_keys_without_rows_lose_no_job(db, open_session, sound):
     producer.commit()
     assert drain(db) == [late]
     sound()
+
+
+def test_a_producer_with_the_row_overtakes_one_that_cannot_see_it(db, open_session, sound):
+    db.rows("select pgbaton.create_fifo_queue('q')")
+    holder, unseeing, seeing = open_session(), open_session(), open_session()
+    holder.begin_with_snapshot("repeatable read")
+    unseeing.begin_with_snapshot("repeatable read")
+    jobs = [db.enqueue("q", "a"), holder.enqueue("q", "a")]
+    enqueue = "select pgbaton.enqueue_job('q', singleton_key => 'a')"
+    last = unseeing.start(enqueue).until_blocked(holder)
+    seeing.begin()
+    third = seeing.start(enqueue).until_blocked(holder)
+    holder.commit()
+    jobs.append(third.one())
+    last.until_blocked(seeing)
+    seeing.commit()
+    jobs.append(last.one())
+    unseeing.commit()
+    for job in jobs:
+        claimed = db.claim("q")
+        assert list(claimed) == [job]
+        db.complete(claimed)
+    sound()

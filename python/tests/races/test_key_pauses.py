@@ -96,3 +96,15 @@ def test_a_claim_reads_only_the_pauses_of_its_keys(db, worker, analyzed_with):
     worker.commit()
     assert cost.rows == 1
     assert cost.reads.get("paused_key_pkey", 0) < 50
+
+
+@pytest.mark.parametrize("isolation", SNAPSHOTS)
+def test_a_renewal_misses_no_pause_of_its_key_batch(db, worker, isolation):
+    jobs = db.enqueue_batch("q", 2, ["a", "a"])
+    token = worker.one(
+        "select lease_token from pgbaton.report_and_claim(worker_id => 'w', key_batch_size => 2)"
+    )
+    worker.begin_with_snapshot(isolation)
+    db.rows(PAUSE, "a")
+    assert worker.refusal("select pgbaton.extend_leases(%s, %s)", jobs, token) == "40001"
+    worker.rollback()

@@ -128,3 +128,20 @@ def test_a_wait_whose_connection_is_lost_ends_with_an_error(
         assert not thread.is_alive()
         assert len(failed) == 1
         assert client.wait_for_outcomes([job[0]], timedelta(0)) == [], "and can be called again"
+
+
+def test_a_worker_that_always_reports_still_records_horizons(db, clock):
+    db.rows("select pgbaton.create_queue('busy')")
+    db.enqueue("busy")
+    [(job, token)] = db.claim("busy").items()
+    db.enqueue("busy")
+    horizon = "select max(value) from pgbaton.watermark where kind = 'horizon' and lane_id = 0"
+    before = db.one(horizon) or 0
+    clock.advance("1 second")
+    db.rows(
+        "select pgbaton.report_and_claim("
+        "jsonb_build_array(jsonb_build_object('job_id', %s, 'lease_token', %s)), 'w')",
+        job,
+        token,
+    )
+    assert db.one(horizon) > before

@@ -74,3 +74,21 @@ def test_a_retry_with_an_older_snapshot_fails(db, open_session):
     assert drain(db) == [[later]]
     assert operator.refusal("select pgbaton.retry_job('q', %s)", earlier) == "40001"
     operator.rollback()
+
+
+def test_a_locked_child_follows_the_replacement_later(db, open_session, sound):
+    db.rows("select pgbaton.create_queue('later')")
+    parent = db.enqueue("later", dedup_id="d")
+    child = db.one("select pgbaton.enqueue_job('later', after => array[%s::bigint])", parent)
+    replacement = db.enqueue("later", dedup_id="d", on_duplicate="replace")
+    operator = open_session()
+    operator.begin()
+    operator.rows("select pgbaton.stop_waiting('later', %s)", child)
+    db.never_waits()
+    claimed = db.claim("later")
+    assert list(claimed) == [replacement]
+    operator.rollback()
+    assert not db.claim("later")
+    db.complete(claimed)
+    assert list(db.claim("later")) == [child]
+    sound()

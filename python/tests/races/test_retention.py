@@ -271,6 +271,21 @@ def test_retention_stops_at_its_deadline_and_goes_on_in_the_next_call(db, clock)
     assert sum(expired) == 2000
 
 
+def test_emptying_a_day_stops_at_its_deadline(db, clock, day):
+    db.rows("select pgbaton.create_queue('q', retention => '1 day')")
+    db.enqueue_batch("q", 2000)
+    clock.advance("3 days")
+    db.begin()
+    db.rows(
+        "create or replace function pgbaton._is_past(deadline timestamptz) returns boolean"
+        " language sql as 'select true'"
+    )
+    maintain(db)
+    left = db.one(f"select count(*) from pgbaton.job_{day}")  # noqa: S608
+    db.rollback()
+    assert 0 < left < 2000
+
+
 def test_budgets_end_well_before_the_statement_timeout(db):
     db.rows("set statement_timeout = '30s'")
     assert db.rows(
