@@ -14,16 +14,11 @@ declare
     v_old pgbaton.job;
     v_span pgbaton.span;
 begin
+    -- Waits for an open replacement, whose successor _refuse_superseded must see. Dedup ids are locked before spans.
+    update pgbaton.dedup as d set job_id = v_new_id
+    where d.queue_id = v_queue.id and d.job_id = requeue_dead_job.job_id;
     v_span := pgbaton._take_one(v_queue.name, job_id, array['failed']::pgbaton.job_state[], 'requeue_dead_job');
     select j.* into strict v_old from pgbaton.job as j where j.id = requeue_dead_job.job_id and j.day = v_span.day;
-    -- Dedup ids precede spans in the lock order, so this cannot wait. A locked one is passing to a later job.
-    update pgbaton.dedup as d set job_id = v_new_id
-    where d.queue_id = v_queue.id and d.dedup_id = (
-        select n.dedup_id from pgbaton.dedup as n
-        where n.queue_id = v_queue.id and n.job_id = requeue_dead_job.job_id
-        limit 1
-        for no key update skip locked
-    );
     perform pgbaton._refuse_superseded(v_span, is_in_place => false);
     perform pgbaton._finish(array[v_span], 'failed', 'requeued');
     if pgbaton._queued_job(v_queue, v_old.singleton_key) is not null then

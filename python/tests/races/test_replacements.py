@@ -92,3 +92,16 @@ def test_a_locked_child_follows_the_replacement_later(db, open_session, sound):
     db.complete(claimed)
     assert list(db.claim("later")) == [child]
     sound()
+
+
+@pytest.mark.parametrize(("end", "refusal"), [("commit", "PB006"), ("rollback", None)])
+def test_a_requeue_waits_for_an_open_replacement(db, open_session, sound, end, refusal):
+    earlier = dead_letter(db)
+    producer = open_session()
+    producer.begin()
+    later = producer.one(REPLACE)
+    requeue = db.start("select pgbaton.requeue_dead_job(%s)", earlier).until_blocked(producer)
+    producer.end(end)
+    assert requeue.refusal() == refusal
+    assert drain(db) == [[later if refusal else requeue.one()]]
+    sound()
