@@ -143,7 +143,7 @@ def text(value: str | None) -> str | None:
     if value is None:
         return None
     if not isinstance(value, str):
-        raise not_what_is_wanted(value, "a text", "a str")
+        raise not_what_is_wanted(value, "a string", "a str")
     # psycopg would ask an enum's own dumper.
     return _storable(str.__str__(value))
 
@@ -170,7 +170,7 @@ def there(value: Any, wanted: str, way: str) -> Any:
 
 def word(value: Any) -> str:
     """A text that has to be there."""
-    return str(text(there(value, "a text", "a str")))
+    return str(text(there(value, "a string", "a str")))
 
 
 def check_function(value: object, way: str) -> None:
@@ -244,7 +244,7 @@ def json_value(value: Json | Default) -> str | None:
     except TypeError as error:  # a type that JSON has not
         raise TypeError(f"{error}: convert it, or pass encode=Codec().encode") from error
     if "\\u0000" in dumped and _NUL.search(dumped):
-        raise ValueError("a text in a JSON value holds a NUL character, which jsonb cannot store")
+        raise ValueError("a string in a JSON value holds a NUL character, which jsonb cannot store")
     return _storable(str(dumped))
 
 
@@ -332,7 +332,7 @@ def _headers(values: Mapping[str, str] | None) -> dict[str, str] | None:
     try:
         return dict(values)
     except (TypeError, ValueError):
-        raise not_what_is_wanted(values, "an object", "a dict of texts") from None
+        raise not_what_is_wanted(values, "an object", "a dict of strings") from None
 
 
 def _list_of(convert: Any) -> Any:

@@ -52,7 +52,7 @@ class Codec:
         if kind in self._own or not isinstance(
             msgspec.inspect.type_info(kind), msgspec.inspect.CustomType
         ):
-            raise ValueError(f"{kind.__name__} is known already")
+            raise ValueError(f"{kind.__name__} is already registered")
         self._own[kind] = encode, decode
 
     def check(self, hint: Any) -> None:

@@ -126,7 +126,7 @@ def driver_of(connection: Any) -> object:
 
 def check_dialect(name: str) -> None:
     if name != "postgresql":
-        raise TypeError(f"a connection to {name}: pgbaton is in PostgreSQL, pass one to that")
+        raise TypeError(f"a connection to {name}: pgbaton needs a PostgreSQL connection")
 
 
 def is_session(lender: object) -> bool:

@@ -160,11 +160,11 @@ def _alone(target: psycopg.Connection[Any] | str) -> Iterator[psycopg.Connection
 
 def _require_upgradable(found: Installed) -> None:
     if not found.version:
-        raise InstallError("a schema named pgbaton exists that pgbaton did not make")
+        raise InstallError("a schema named pgbaton exists that pgbaton did not create")
     if found.is_newer:
         raise InstallError(
             f"version {found.version} is installed, which is newer than this, {version()}: "
-            "there is no way back, use the package of that version"
+            "downgrades are not supported, use the package of that version"
         )
 
 
@@ -183,5 +183,5 @@ def _drop(conn: psycopg.Connection[Any], found: Installed) -> None:
     if found.is_extension:
         raise InstallError("pgbaton is an extension here: use drop extension and create extension")
     if not found.version:
-        raise InstallError("a schema named pgbaton exists that pgbaton did not make")
+        raise InstallError("a schema named pgbaton exists that pgbaton did not create")
     conn.execute("drop schema pgbaton cascade")

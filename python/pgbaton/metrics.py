@@ -79,7 +79,7 @@ class Collector(BaseCollector):
 
     def collect(self) -> Iterator[Metric]:
         """All metrics, or only pgbaton_up 0 when the database cannot be asked."""
-        up = GaugeMetricFamily("pgbaton_up", "Whether the database could be asked.")
+        up = GaugeMetricFamily("pgbaton_up", "Whether the database could be queried.")
         try:
             reading = self.read()
         except psycopg.Error:
@@ -136,14 +136,14 @@ def families(reading: Reading) -> Iterator[Metric]:
 
 def queue_gauges(live: list[LiveStat]) -> Iterator[Metric]:
     jobs = GaugeMetricFamily(
-        "pgbaton_jobs", "Live jobs by what they are doing.", labels=["queue", "state"]
+        "pgbaton_jobs", "Live jobs by state.", labels=["queue", "state"]
     )
     paused = GaugeMetricFamily(
-        "pgbaton_queue_paused", "Whether the queue hands out no jobs.", labels=["queue"]
+        "pgbaton_queue_paused", "Whether the queue is paused.", labels=["queue"]
     )
     age = GaugeMetricFamily(
         "pgbaton_oldest_ready_age_seconds",
-        "Age of the job that is next; 0 when none is claimable.",
+        "Age of the next claimable job; 0 when none is claimable.",
         labels=["queue"],
     )
     for row in live:
@@ -158,23 +158,23 @@ def queue_gauges(live: list[LiveStat]) -> Iterator[Metric]:
 def counters(totals: list[JobTotal]) -> Iterator[Metric]:
     enqueued = CounterMetricFamily("pgbaton_jobs_enqueued", "Jobs enqueued.", labels=["queue"])
     ended = CounterMetricFamily(
-        "pgbaton_jobs_ended", "Jobs ended, by their final state.", labels=["queue", "state"]
+        "pgbaton_jobs_ended", "Finished jobs by final state.", labels=["queue", "state"]
     )
     attempts = CounterMetricFamily(
         "pgbaton_failed_attempts", "Attempts that failed.", labels=["queue"]
     )
     run = HistogramMetricFamily(
         "pgbaton_job_duration_seconds",
-        "Time of ended jobs from their last claim to their end.",
+        "Run time of finished jobs, from their last claim.",
         labels=["queue"],
     )
     wait = HistogramMetricFamily(
         "pgbaton_job_wait_seconds",
-        "Time of ended jobs from their enqueue, or when they were due, to their last claim.",
+        "Wait time of finished jobs, from enqueue or due time to their last claim.",
         labels=["queue"],
     )
     counted = GaugeMetricFamily(
-        "pgbaton_counted_timestamp_seconds", "When the counters were counted.", labels=["queue"]
+        "pgbaton_counted_timestamp_seconds", "When the counters were last updated.", labels=["queue"]
     )
     for row in totals:
         if row.counted_at is None:
@@ -192,7 +192,7 @@ def counters(totals: list[JobTotal]) -> Iterator[Metric]:
 def event_counters(totals: list[JobTotal], wake_ups: int | None) -> Iterator[Metric]:
     losses = CounterMetricFamily(
         "pgbaton_lease_losses",
-        "Jobs that were taken back after the end of their lease.",
+        "Jobs recovered after their lease expired.",
         labels=["queue"],
     )
     for row in totals:
@@ -200,7 +200,7 @@ def event_counters(totals: list[JobTotal], wake_ups: int | None) -> Iterator[Met
     yield losses
     if wake_ups is not None:
         yield CounterMetricFamily(
-            "pgbaton_wake_ups", "Notifications to sleeping workers.", wake_ups
+            "pgbaton_wake_ups", "Notifications sent to idle workers.", wake_ups
         )
 
 
@@ -213,7 +213,7 @@ def fifo(live: list[LiveStat], totals: list[JobTotal]) -> Iterator[Metric]:
     )
     longest = GaugeMetricFamily(
         "pgbaton_longest_block_seconds",
-        "Time since the last attempt of the job that blocks its key longest; 0 when none does.",
+        "Time since the last attempt of the job that has blocked its key longest; 0 if none.",
         labels=["queue"],
     )
     in_order = [row for row in live if row.policy is QueuePolicy.FIFO]
@@ -265,7 +265,7 @@ def lines(names: Names, live: list[LiveStat], totals: list[JobTotal]) -> Iterato
     )
     retries = GaugeMetricFamily(
         names.retries,
-        "Most retries of a job that blocks its key now; 0 when none does.",
+        "Highest retry count of a job that blocks its key now; 0 when none does.",
         labels=label,
     )
     blocked = HistogramMetricFamily(
@@ -285,10 +285,10 @@ def lines(names: Names, live: list[LiveStat], totals: list[JobTotal]) -> Iterato
 def top_keys(keys: list[FifoStat]) -> Iterator[Metric]:
     labels = ["queue", "key"]
     depth = GaugeMetricFamily(
-        "pgbaton_key_jobs", "Live jobs of the keys with the longest lines.", labels=labels
+        "pgbaton_key_jobs", "Live jobs of the keys with the largest backlogs.", labels=labels
     )
     blocked = GaugeMetricFamily(
-        "pgbaton_key_blocked_seconds", "For how long such a key is held up.", labels=labels
+        "pgbaton_key_blocked_seconds", "How long each of these keys has been blocked.", labels=labels
     )
     for key in keys:
         depth.add_metric([key.queue, key.singleton_key], key.queue_depth)
@@ -309,7 +309,7 @@ def worker_gauges(workers: list[WorkerInfo]) -> Iterator[Metric]:
     )
     yield GaugeMetricFamily(
         "pgbaton_sleeping_workers",
-        "Workers that wait to be notified.",
+        "Idle workers waiting for a notification.",
         sum(w.asleep_at is not None for w in workers),
     )
 

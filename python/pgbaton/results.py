@@ -24,7 +24,7 @@ def check_token(token: str) -> None:
     """Raises TypeError or ValueError for a token that the server would refuse."""
     with argument("token"):
         if not isinstance(token, str):
-            raise not_what_is_wanted(token, "a text", "a secret, such as str(uuid4())")
+            raise not_what_is_wanted(token, "a string", "a secret, such as str(uuid4())")
     if len(token) < SHORTEST_TOKEN:
         raise ValueError(f"token is shorter than {SHORTEST_TOKEN} characters: pass a random UUID")
 

@@ -97,7 +97,7 @@ class Task(Generic[P, R]):
         self._signature = signature_of(function)
         for parameter in self._signature.parameters.values():
             if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
-                raise TypeError(f"{parameter} of {name} has no name that an argument could go by")
+                raise TypeError(f"{parameter} of {name} cannot be passed by name")
         self._key = key
         self._key_parts = names_for(key, self._signature.parameters, f"the key of {name}")
         self._dedup = task_dedup_id
@@ -447,7 +447,7 @@ def task(
     for option, make in (("key", key), ("task_dedup_id", task_dedup_id)):
         if make is not None:
             with argument(option):
-                check_function(make, "one that makes it of arguments, as lambda order_id: order_id")
+                check_function(make, "a function of the task's arguments, such as lambda order_id: order_id")
 
     def declare(function: Callable[P, R]) -> Task[P, R]:
         check_function(function, "one with a name" if name is None else "one")
@@ -523,7 +523,7 @@ def made_of(
     """
     made = key(**{name: given[name] for name in (given if names is None else names)})
     if made is not None and (not isinstance(made, KEYS) or isinstance(made, bool)):
-        raise BadArguments(f"{what} is {made!r}: make it a text")
+        raise BadArguments(f"{what} is {made!r}: return a string")
     return None if made is None else str(made)
 
 

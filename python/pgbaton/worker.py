@@ -408,7 +408,7 @@ class Worker:
         """
         check_function(make, "one that yields once")
         if self._hooks.lifespan is not None:
-            raise ValueError("the worker has a lifespan already: enter both in one")
+            raise ValueError("the worker already has a lifespan: combine both in one")
         self._hooks.lifespan = as_context_manager(make)
         return make
 
@@ -468,7 +468,7 @@ class Worker:
         settings = self._settings_of_run(dsn or self._dsn or "", burst)
         with self._switch:
             if self._supervisor is not None:
-                raise ValueError(f"worker {self.worker_id} runs already")
+                raise ValueError(f"worker {self.worker_id} is already running")
             self._supervisor = supervisor = Supervisor(settings, self._handlers, self._hooks)
             self._has_run = True
             while self._early_stops:
@@ -600,12 +600,12 @@ def tasks_of(module: ModuleType) -> list[Task[..., Any]]:
 
 def check_process(process: bool, memory_limit: int | None, rules: Rules | None) -> None:
     if memory_limit is not None and not process:
-        raise ValueError("memory_limit needs process=True: threads share one memory")
+        raise ValueError("memory_limit needs process=True: threads share their memory")
     if process and rules:
         try:
             pickle.dumps(dict(rules))
         except Exception as error:
-            raise TypeError(f"rules of a process must be functions of a module: {error}") from error
+            raise TypeError(f"rules must be module-level functions for a process handler: {error}") from error
 
 
 def check_program() -> None:

@@ -94,7 +94,7 @@ def test_the_connection_of_the_user_is_refused(dsn: str) -> None:
         client.create_queue("q")
 
         def work() -> None:
-            with pytest.raises(psycopg.InterfaceError, match="make a client in each process"):
+            with pytest.raises(psycopg.InterfaceError, match="create a client in each process"):
                 client.enqueue_job("q")
             client.close()
 
@@ -107,7 +107,7 @@ def test_a_pool_of_the_user_is_refused(dsn: str) -> None:
         client.create_queue("q")
 
         def work() -> None:
-            with pytest.raises(psycopg.InterfaceError, match="make a client in each process"):
+            with pytest.raises(psycopg.InterfaceError, match="create a client in each process"):
                 client.enqueue_job("q")
             with Client(dsn) as other:
                 assert other.enqueue_job("q") > 0

@@ -107,7 +107,7 @@ def test_another_build_is_replaced_only_on_request(dsn: str, version: str) -> No
 def test_a_schema_of_somebody_else_is_never_touched(empty_dsn: str, replace: bool) -> None:
     with psycopg.connect(empty_dsn) as conn:
         conn.execute("create schema pgbaton; create table pgbaton.precious ()")
-    with pytest.raises(installer.InstallError, match="that pgbaton did not make"):
+    with pytest.raises(installer.InstallError, match="that pgbaton did not create"):
         installer.install(empty_dsn, replace=replace)
     with psycopg.connect(empty_dsn) as conn:
         conn.execute("select from pgbaton.precious")
@@ -131,7 +131,7 @@ def test_the_command_does_not_drop_unasked(dsn: str) -> None:
     with psycopg.connect(dsn) as conn:
         conn.execute("create table pgbaton.marker ()")
     refused = run("install", "--replace", "--dsn", dsn, input="n\n")
-    assert (refused.exit_code, "nobody to ask" in refused.stderr) == (2, True)
+    assert (refused.exit_code, "cannot ask for confirmation" in refused.stderr) == (2, True)
     with psycopg.connect(dsn) as conn:
         conn.execute("select from pgbaton.marker")
 
@@ -210,7 +210,7 @@ def test_a_server_of_the_user_is_used_but_never_dropped_or_stopped(
     restamp(dsn, installer.version())
     assert "upgraded to" in run("db", "start").stderr
     refused = run("db", "start", "--replace", "--yes")
-    assert "PGBATON_DSN names a server of your own" in refused.stderr
+    assert "PGBATON_DSN names an external server" in refused.stderr
 
 
 def test_a_wheel_from_an_sdist_installs_the_same_build(empty_dsn: str, tmp_path: Path) -> None:

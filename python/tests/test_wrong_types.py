@@ -367,5 +367,5 @@ def test_a_pool_of_the_other_kind() -> None:
 
 @pytest.mark.parametrize("kind", [Client, AsyncClient])
 def test_a_connection_is_no_dsn(kind: type[Client | AsyncClient]) -> None:
-    with pytest.raises(TypeError, match=r"<object objec.*> is not a text: pass a str"):
+    with pytest.raises(TypeError, match=r"<object objec.*> is not a string: pass a str"):
         kind(object())  # type: ignore[arg-type]

@@ -182,8 +182,7 @@ class Caller:
             return
         if not isinstance(self._pool, OwnConnection):
             raise psycopg.InterfaceError(
-                f"the connection or pool of this client is that of process {self._pid}, from which"
-                " this one was forked: make a client in each process"
+                f"this client's connection or pool belongs to process {self._pid}, from which this process was forked: create a client in each process"
             )
         self._pid = os.getpid()
         self._leave_parent()

@@ -276,7 +276,7 @@ class JobStream:
                 JobReport(id, token, "released", error_message=UNDELIVERED) for id in ids
             )
         except psycopg.Error as error:
-            log.warning("jobs %s come back when their lease ends, since: %s", ids, error)
+            log.warning("could not release jobs %s; they return when their leases expire: %s", ids, error)
 
     # What calls of the client tell
 

@@ -105,7 +105,7 @@ class Listener:
                 elif self._connection is not None:
                     await execute(self._connection, statement, channel)
             except psycopg.Error as error:
-                log.warning("no notifications for now, polling instead: %s", error)
+                log.warning("notifications are unavailable, polling instead: %s", error)
                 await self._hang_up()
             except asyncio.CancelledError:
                 await self._hang_up()

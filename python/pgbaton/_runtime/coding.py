@@ -69,7 +69,7 @@ class Coding:
             pickle.dumps((self.encode, self.decode))
         except Exception as error:
             raise TypeError(
-                f"encode and decode of a process must be functions of a module: {error}"
+                f"encode and decode must be module-level functions for a process handler: {error}"
             ) from error
 
 

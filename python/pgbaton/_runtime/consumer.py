@@ -73,13 +73,13 @@ class Consumer:
         context.spawn(self.heartbeat.serve())
         context.spawn(self.lease_failures.serve())
         message = (
-            f"takes jobs of {', '.join(self.queues.names)}, {context.settings.capacity} at once"
+            f"started on {', '.join(self.queues.names)} with capacity {context.settings.capacity}"
         )
         context.log.worker(logging.INFO, "started", message)
 
     async def shut_down(self) -> None:
         context = self.context
-        message = f"stops, {len(context.slots.occupied)} jobs still run"
+        message = f"is stopping, {len(context.slots.occupied)} jobs still running"
         try:
             if self._fetching is not None:
                 context.log.worker(logging.INFO, "stopping", message)
@@ -126,7 +126,7 @@ class Consumer:
         try:
             await context.database.client.unregister_worker(context.settings.worker_id)
         except psycopg.Error as error:
-            context.log.worker(logging.INFO, "not unregistered", f"is listed for a while: {error}")
+            context.log.worker(logging.INFO, "not unregistered", f"could not unregister: {error}")
 
     async def _within_grace(self, *tasks: asyncio.Task[Any]) -> None:
         """Waits for them, then cancels them, then breaks their connections off."""
@@ -136,7 +136,7 @@ class Consumer:
             for task in late:
                 task.cancel()
             if rounds > 1:
-                self.context.log.worker(logging.WARNING, "broken off", "gets no answer: breaks off")
+                self.context.log.worker(logging.WARNING, "broken off", "got no response; aborting its connections")
                 self.context.database.break_off()
                 self.context.timer_database.break_off()
                 self.renewer.spare.break_off()

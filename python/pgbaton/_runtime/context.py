@@ -51,7 +51,7 @@ class Context:
         if self.error is None:
             self.error = error
             self.log.worker(
-                logging.ERROR, "broken", f"stops because of an error: {describe(error)}"
+                logging.ERROR, "broken", f"is stopping because of an error: {describe(error)}"
             )
         self.lifecycle.stop()
 

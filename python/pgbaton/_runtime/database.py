@@ -67,10 +67,10 @@ class Database(OwnConnection):
                 if error.diag.source_function != "RevalidateCachedQuery":
                     raise
                 await self.close()
-                raise psycopg.OperationalError("an upgrade changed a prepared call") from error
+                raise psycopg.OperationalError("an upgrade invalidated a prepared statement") from error
             except psycopg.OperationalError as error:
                 if self._has_given_up:
-                    raise psycopg.OperationalError("a call got no answer") from error
+                    raise psycopg.OperationalError("a call got no response") from error
                 raise
             finally:
                 timer.cancel()
@@ -105,7 +105,7 @@ class Database(OwnConnection):
             else:
                 if self._is_away:
                     self._is_away = False
-                    self._log.worker(logging.INFO, "found database", "has its database again")
+                    self._log.worker(logging.INFO, "found database", "can use the database again")
                 return result
 
     async def disconnect(self) -> None:
@@ -120,7 +120,7 @@ class Database(OwnConnection):
     async def _note_outage(self, error: psycopg.Error) -> None:
         self._is_away = True
         reason = str(error).partition("\n")[0]
-        what = "is slower than others each time" if is_tie(error) else "has no database"
+        what = "is backing off after repeated transaction conflicts" if is_tie(error) else "cannot use the database"
         self._log.worker(logging.WARNING, "lost database", f"{what}: {reason}")
         if error.sqlstate == STANDBY:
             await self.disconnect()
@@ -155,7 +155,7 @@ class Database(OwnConnection):
         while True:
             if loop.time() >= end or await self._is_call_lost():
                 if not self._has_given_up:  # the caller may drop the error instead of retrying
-                    message = "closes its connection: a call got no answer"
+                    message = "is closing its connection: a call got no response"
                     self._log.worker(logging.WARNING, "lost database", message)
                 self.break_off()
             await asyncio.sleep(max(0.1, min(SLOW_CALL, end - loop.time())))

@@ -35,7 +35,7 @@ class EventLog:
 
     def failure(self, job: ClaimedJob, failed: Failed, is_final: bool) -> None:
         most = "" if job.max_attempts is None else f" of {job.max_attempts}"
-        what = f"failed{' for good' if is_final else ''}, attempt {job.attempt}{most}"
+        what = f"failed{' permanently' if is_final else ''}, attempt {job.attempt}{most}"
         error = failed.error if failed.error is not None and can_be_logged(failed.error) else None
         has_traceback = error is not None and error.__traceback__ is not None
         log.log(
@@ -53,7 +53,7 @@ class EventLog:
             message = f"waiting for attempt {job.attempt + 1} of job {job.id} to complete"
             self._fifo(logging.INFO, job, f"blocked - {message}")
         elif queue.on_exhausted is OnExhausted.BLOCK:
-            message = f"job {job.id} failed for good: retry_job, skip_job or delete_job"
+            message = f"job {job.id} failed permanently: retry_job, skip_job or delete_job"
             self._fifo(logging.ERROR, job, f"blocked - {message}")
 
     def retry(self, job: ClaimedJob) -> None:

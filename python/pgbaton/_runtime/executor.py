@@ -79,7 +79,7 @@ class Executor:
         for slot in list(self._slots.occupied):
             if not slot.is_given_up:
                 run = slot.runs[0]
-                message = "goes back while its handler still runs"
+                message = "is released while its handler is still running"
                 self._log.job(logging.WARNING, "abandoned", run.job, message)
                 self._reporter.add(slot, run, Released())
             slot.lose()
@@ -95,7 +95,7 @@ class Executor:
             run.cancel("shutdown")
         outcome = outcome_without_call(run)
         if outcome is None and not REGISTRY.enter(slot):
-            message = "goes back for a second: a handler that lost its lease still runs its key"
+            message = "is deferred for a second: a handler that lost its lease is still running its key"
             self._log.job(logging.WARNING, "key is busy", run.job, message)
             return Released(BUSY_KEY_DELAY)
         return outcome
@@ -125,7 +125,7 @@ class Executor:
     def _settle(self, slot: Slot, run: Run, outcome: Outcome, goes_on: bool = False) -> None:
         slot.runs.popleft()
         if run.is_lost:
-            self._log.job(logging.WARNING, "dropped", run.job, "was lost: its outcome is dropped")
+            self._log.job(logging.WARNING, "dropped", run.job, "lost its lease: its outcome is dropped")
         else:
             self._reporter.add(slot, run, outcome)
         if not goes_on and not (slot.runs and isinstance(outcome, Completed)):
@@ -135,7 +135,7 @@ class Executor:
 
     def _time_out(self, slot: Slot, run: Run) -> None:
         if run.is_running:
-            message = f"runs longer than {run.handler.timeout}: interrupted"
+            message = f"exceeded its timeout of {run.handler.timeout}: interrupted"
             self._log.job(logging.WARNING, "timeout", run.job, message)
             slot.is_overdue = True
             run.cancel("timeout")
@@ -146,7 +146,7 @@ class Executor:
             return
         if slot not in self._slots.hung:
             self._slots.hung.add(slot)
-            message = f"has a handler that does not end; {len(self._slots.hung)} hang now"
+            message = f"has a hung handler; {len(self._slots.hung)} hung in total"
             level = logging.WARNING if self._slots.is_live else logging.ERROR
             self._log.job(level, "hung", slot.runs[0].job, message)
         self._context.wake.set()

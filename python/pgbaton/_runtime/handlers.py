@@ -18,7 +18,7 @@ class Handlers:
     def add(self, queue: str, job_type: str | None, handler: Handler) -> None:
         of_queue = self._handlers.setdefault(queue, {})
         if job_type in of_queue:
-            raise ValueError(f"queue {queue} has a handler for job type {job_type!r} already")
+            raise ValueError(f"queue {queue} already has a handler for job type {job_type!r}")
         of_queue[job_type] = handler
 
     def find(self, job: ClaimedJob) -> Handler:

@@ -177,7 +177,7 @@ class Life:
             _, late = await asyncio.wait([self._task], timeout=seconds)
             if late:
                 log.warning(
-                    "the end of the lifespan takes longer than %.0f s: interrupted", seconds
+                    "lifespan shutdown took longer than %.0f s: interrupted", seconds
                 )
                 self._task.cancel()
                 await asyncio.wait(late, timeout=seconds)

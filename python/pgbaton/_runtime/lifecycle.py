@@ -88,7 +88,7 @@ class Lifecycle:
     def _retire(self, reason: str) -> None:
         if not self.is_retiring:
             self.is_retiring = True
-            message = f"{reason}: it ends after its running jobs"
+            message = f"{reason}: exiting after its running jobs finish"
             EventLog(self._settings.worker_id).worker(logging.INFO, "restart", message)
             self._wake_all()
 

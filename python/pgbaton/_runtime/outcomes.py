@@ -129,7 +129,7 @@ def of_result(result: Any) -> Outcome:
     try:
         text = result_value(result)
     except (ValueError, TypeError, RecursionError) as error:
-        return Failed(cleaned(f"the handler returned what is no JSON value: {error}"))
+        return Failed(cleaned(f"the handler's result is not a JSON value: {error}"))
     return Completed(None if text is None else JsonText(text))
 
 
@@ -153,12 +153,12 @@ def check_rules(rules: Rules | None) -> None:
         return
     with argument("rules"):
         if not isinstance(rules, Mapping):
-            raise not_what_is_wanted(rules, "an object", "a dict of rulings by exception type")
+            raise not_what_is_wanted(rules, "an object", "a dict of rules by exception type")
         for kind, rule in rules.items():
             if not (isinstance(kind, type) and issubclass(kind, BaseException)):
-                raise not_what_is_wanted(kind, "a type of exceptions", "a class, each of its own")
+                raise not_what_is_wanted(kind, "an exception type", "one exception class per rule")
             if rule is not None and not isinstance(rule, Ruling):
-                check_function(rule, "a Fail, Retry or Snooze, or a function that makes one")
+                check_function(rule, "a Fail, Retry or Snooze, or a function that returns one")
 
 
 def ruling_of(error: BaseException, rules: Rules) -> Ruling | None:

@@ -84,7 +84,7 @@ class Queues:
     async def _create(self, name: str) -> None:
         with suppress(QueueExists):  # another session was faster, with settings of its own
             await self._context.database.client.create_queue(name)
-        self._context.log.worker(logging.INFO, "queue made", f"made the queue {name}")
+        self._context.log.worker(logging.INFO, "queue made", f"created queue {name}")
 
     async def _suspend(self, name: str, error: Exception) -> None:
         context = self._context
@@ -98,8 +98,8 @@ class Queues:
         self.errors[name] = error
         self._retry_at[name] = time.monotonic() + LOOK_AGAIN
         if is_new and not isinstance(error, UnknownQueue):
-            message = f"skips the queue {name} for now: {describe(error)}"
+            message = f"is temporarily skipping queue {name}: {describe(error)}"
             context.log.worker(logging.ERROR, "queue error", message)
         elif is_new and not context.settings.burst:
-            message = f"has no queue {name}: it waits until somebody creates it, and does the rest"
+            message = f"is waiting for queue {name} to be created; other queues are unaffected"
             context.log.worker(logging.ERROR, "no queue", message)

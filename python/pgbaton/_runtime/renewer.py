@@ -145,7 +145,7 @@ class Renewer:
             slot.is_expired = True
             for run in reversed(slot.runs):
                 run.cancel("expired")
-            message = "has reached the end of its lease: interrupted"
+            message = "has an expired lease: interrupted"
             self._context.log.job(logging.WARNING, "lease expired", slot.runs[0].job, message)
             self._on_lost(slot)
 

@@ -111,7 +111,7 @@ def current_job() -> RunningJob:
     try:
         return CURRENT.get()
     except LookupError:
-        raise LookupError("no job runs here: only handlers of a worker have one") from None
+        raise LookupError("there is no current job: call this from a worker's handler") from None
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,7 +190,7 @@ class Run:
         ):
             return Released()  # it cannot complete itself before its predecessors are stored
         if isinstance(outcome, Stopped) and reason is None:
-            return Failed("the handler raised Cancelled, but nobody had asked it to stop")
+            return Failed("the handler raised Cancelled, but it was not asked to stop")
         return outcome
 
     def heed(self, verdict: str) -> None:

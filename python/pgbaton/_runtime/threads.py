@@ -56,7 +56,7 @@ class Threads:
                     raise
                 self._idle -= 1  # the next that is free is not
             if not self._is_short:
-                log.warning("jobs wait for one of %d threads: %s", number - 1, error)
+                log.warning("jobs are waiting for one of %d threads: %s", number - 1, error)
             self._is_short = True
 
     def close(self) -> None:

@@ -49,7 +49,7 @@ GROUPS: dict[str, tuple[str, list[Callable[..., None]]]] = {
     "job": ("Inspect and repair jobs.", _jobs.COMMANDS),
     "key": ("Inspect keys and their jobs.", _keys.COMMANDS),
     "dlq": ("Dead letters: jobs that have failed.", _dead.COMMANDS),
-    "schedule": ("Jobs at the times of a cron expression.", _schedules.COMMANDS),
+    "schedule": ("Manage cron schedules.", _schedules.COMMANDS),
     "worker": ("Start and list workers.", _workers.COMMANDS),
     "db": ("The embedded database, or the server that PGBATON_DSN names.", _database.COMMANDS),
 }

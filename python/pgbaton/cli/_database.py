@@ -71,8 +71,8 @@ def start(
     """
     if replace and own_dsn():
         fail(
-            "PGBATON_DSN names a server of your own, where this command drops nothing",
-            "pgbaton install --replace does.",
+            "PGBATON_DSN names an external server, where this command drops nothing",
+            "Use pgbaton install --replace there.",
         )
     if replace:
         confirm("Drop another build with all its jobs?", yes)
@@ -84,7 +84,7 @@ def start(
 def stop() -> None:
     """Stop it; the data stays."""
     if own_dsn():
-        fail("PGBATON_DSN names a server of your own, which pgbaton does not stop")
+        fail("PGBATON_DSN names an external server, which pgbaton does not stop")
     Server().stop()
 
 

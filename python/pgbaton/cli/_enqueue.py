@@ -88,7 +88,7 @@ def enqueue(
     ] = None,
     delay: Annotated[str | None, typer.Option(help="Delay before the job may start.")] = None,
     max_attempts: Annotated[
-        int | None, typer.Option(help="Attempts at most, instead of the queue's.")
+        int | None, typer.Option(help="Maximum attempts; overrides the queue's.")
     ] = None,
     dedup_id: Annotated[str | None, typer.Option(help="Deduplication id.")] = None,
     after: Annotated[
@@ -118,12 +118,12 @@ def enqueue(
     ] = False,
     debounce: Annotated[
         str | None,
-        typer.Option(help="Run when nothing has replaced the job for so long, for example '5 s'."),
+        typer.Option(help="Run when nothing has replaced the job for this long, for example '5 s'."),
     ] = None,
     max_wait: Annotated[
         str | None,
         typer.Option(
-            help="With --debounce: run so long after the first of these jobs at the latest."
+            help="With --debounce: the longest delay after the first of these jobs."
         ),
     ] = None,
     dsn: Dsn = "",
@@ -138,11 +138,11 @@ def enqueue(
     if lines is not None and file is not None:
         raise typer.BadParameter("pass either --file or --lines")
     if path is not None and (payload is not None or dedup_id is not None):
-        raise typer.BadParameter("--file and --lines go with neither a payload nor --dedup-id")
+        raise typer.BadParameter("--file and --lines cannot be combined with a payload or --dedup-id")
     if path is None and (jobs or format or delimiter or header_line):
         raise typer.BadParameter("--jobs, --format, --delimiter and --header-line need --file")
     if skip_duplicates and replace_duplicates:
-        raise typer.BadParameter("--skip-duplicates does not go with --replace-duplicates")
+        raise typer.BadParameter("--skip-duplicates cannot be combined with --replace-duplicates")
     on_duplicate = "replace" if replace_duplicates else "skip" if skip_duplicates else None
     given: dict[str, Any] = {
         "priority": priority,

@@ -162,7 +162,7 @@ def act(
     `what` is the word for what was done, `move` where to.
     """
     if not search.keys() - {"extra_attempts"}:
-        raise typer.BadParameter("pass ids, or say which jobs: --queue, --state, --error, …")
+        raise typer.BadParameter("pass job ids or a filter: --queue, --state, --error, …")
     if dry_run or not yes:
         steps = _steps(client, action, search, None, COUNTED, True, move)
         count = sum(step.done for step in steps)
@@ -170,7 +170,7 @@ def act(
             print_done({"jobs": count}, f"would {action} {jobs_text(count)}", as_json)
             return
         if count == 0:
-            print_done({what: 0, "passed_over": 0}, "no job fits", as_json)
+            print_done({what: 0, "passed_over": 0}, "no matching jobs", as_json)
             return
         confirm(f"{action.capitalize()} {jobs_text(count)}?{_warning(action)}", yes)
     done = passed_over = 0
@@ -182,17 +182,17 @@ def act(
                 passed_over += step.passed_over
                 bar.update(task, completed=done)
         except KeyboardInterrupt:
-            fail(f"interrupted: {what} {jobs_text(done)}, the others are as they were")
+            fail(f"interrupted: {what} {jobs_text(done)}, the others are unchanged")
         except psycopg.Error as error:
             is_lost = error.sqlstate is None or error.sqlstate[:3] in ("080", "57P")
-            last = " The step that was under way may have been done, too." if is_lost else ""
+            last = " The step in progress may have been done, too." if is_lost else ""
             if done or is_lost:
                 said = f"{what} {jobs_text(done)} before it failed."
-                say(f"{said}{last} The others are as they were.")
+                say(f"{said}{last} The others are unchanged.")
             raise
     said = f"{what} {jobs_text(done)}"
     if passed_over:
-        said += f"; {passed_over:,} passed over: changed meanwhile, or their policy has no place"
+        said += f"; {passed_over:,} passed over: changed concurrently, or refused by the queue's policy"
     print_done({what: done, "passed_over": passed_over}, said, as_json)
 
 
@@ -202,8 +202,8 @@ def jobs_text(count: int) -> str:
 
 def _warning(action: str) -> str:
     return {
-        "requeue": " They go to the end of their line and key; retry keeps their place.",
-        "erase": " Nothing of them is kept.",
+        "requeue": " They go to the end of their queue and key; retry keeps their position.",
+        "erase": " They are removed from the history too.",
     }.get(action, "")
 
 
@@ -228,4 +228,4 @@ def _steps(
 def say_more(page: FoundJobs) -> None:
     """A list that was cut says so."""
     if page.next_after is not None:
-        say(f"there are more; go on with --after {page.next_after}")
+        say(f"there are more; continue with --after {page.next_after}")

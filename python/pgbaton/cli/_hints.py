@@ -47,8 +47,7 @@ NO_DATABASE = "Neither --dsn nor PGBATON_DSN is given: name the database with on
 
 
 READ_ONLY = (
-    "This server takes no writes: it is a standby, or default_transaction_read_only is on. Name the"
-    " primary."
+    "This server is read-only: it is a standby, or default_transaction_read_only is on. Connect to the primary."
 )
 
 

@@ -42,14 +42,14 @@ Dsn: TypeAlias = Annotated[
     typer.Option(
         "--dsn",
         envvar="PGBATON_DSN",
-        help="Which database; without it libpq's environment (PGHOST, PGDATABASE, PGSERVICE, …).",
+        help="Connection string; defaults to libpq's environment (PGHOST, PGDATABASE, PGSERVICE, …).",
         show_default=False,
     ),
 ]
 AsJson: TypeAlias = Annotated[
     bool, typer.Option("--json", help="One JSON document instead of a table.")
 ]
-Yes: TypeAlias = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask.")]
+Yes: TypeAlias = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")]
 Queue: TypeAlias = Annotated[
     str, typer.Argument(help="Name of the queue.", autocompletion=_queue_names)
 ]
@@ -181,7 +181,7 @@ def confirm(question: str, yes: bool) -> None:
     if yes:
         return
     if not _is_asked():
-        fail(f"there is nobody to ask: {question}", "Pass --yes; nothing was changed.", USAGE)
+        fail(f"cannot ask for confirmation: {question}", "Pass --yes; nothing was changed.", USAGE)
     if not typer.confirm(printable(question), err=True):
         fail("nothing was changed", code=FAILED)
 
@@ -224,7 +224,7 @@ def instant(value: str | None) -> datetime | None:
             raise ValueError(value)
         read = datetime.fromisoformat(value)
     except ValueError as error:
-        raise typer.BadParameter(f"{value!r} is no instant: 2030-01-31T08:00+01:00") from error
+        raise typer.BadParameter(f"{value!r} is not a timestamp such as 2030-01-31T08:00+01:00") from error
     if read.tzinfo:
         return read
     return max((read.replace(fold=fold).astimezone() for fold in (0, 1)), key=datetime.timestamp)

@@ -67,13 +67,13 @@ def list_(
     if as_json:
         print_json({"jobs": jobs, "next_after": page.next_after})
         return
-    print_rows(jobs, LIST_COLUMNS, as_json, "no job fits")
+    print_rows(jobs, LIST_COLUMNS, as_json, "no matching jobs")
     say_more(page)
 
 
 def show(
     job: JobId,
-    attempts: Annotated[int, typer.Option(min=0, max=1000, help="The last so many.")] = 20,
+    attempts: Annotated[int, typer.Option(min=0, max=1000, help="Number of latest attempts to show.")] = 20,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
@@ -127,9 +127,9 @@ def why(job: JobId, dsn: Dsn = "", as_json: AsJson = False) -> None:
 
 
 Ids: TypeAlias = Annotated[
-    list[int] | None, typer.Argument(help="Ids of the jobs; instead of them a filter.")
+    list[int] | None, typer.Argument(help="Job ids; or use a filter instead.")
 ]
-Reason: TypeAlias = Annotated[str | None, typer.Option(help="With a filter: for the audit.")]
+Reason: TypeAlias = Annotated[str | None, typer.Option(help="With a filter: reason for the audit log.")]
 DryRun: TypeAlias = Annotated[
     bool, typer.Option("--dry-run", help="With a filter: only count the matching jobs.")
 ]
@@ -140,11 +140,11 @@ def needs_one(
 ) -> None:
     """Ids or a filter; a dry run of a filter, and a reason where the audit has a place for it."""
     if bool(jobs) == bool(search):
-        raise typer.BadParameter("pass ids, or say which jobs: --queue, --state, --error, …")
+        raise typer.BadParameter("pass job ids or a filter: --queue, --state, --error, …")
     if jobs and dry_run:
-        raise typer.BadParameter("--dry-run goes with a filter: ids are counted already")
+        raise typer.BadParameter("--dry-run requires a filter instead of ids")
     if jobs and reason is not None:
-        raise typer.BadParameter("--reason goes with a filter, and with the ids of job skip")
+        raise typer.BadParameter("--reason requires a filter; only job skip accepts it with ids")
 
 
 @filtered
@@ -174,7 +174,7 @@ def retry(
 @filtered
 def skip(
     jobs: Ids = None,
-    reason: Annotated[str | None, typer.Option(help="For the audit.")] = None,
+    reason: Annotated[str | None, typer.Option(help="Reason for the audit log.")] = None,
     dry_run: DryRun = False,
     *,
     search: JobSearch,
@@ -258,7 +258,7 @@ def _move(
 
 def stop_waiting(
     jobs: Annotated[list[int], typer.Argument(help="Ids of the jobs.")],
-    reason: Annotated[str | None, typer.Option(help="For the audit.")] = None,
+    reason: Annotated[str | None, typer.Option(help="Reason for the audit log.")] = None,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
@@ -301,7 +301,7 @@ def cancel(
         return
     say(f"{len(outcome.cancelled_job_ids):,} cancelled")
     if outcome.unknown_job_ids:
-        say(f"unknown, failed or ended: {', '.join(map(str, outcome.unknown_job_ids))}")
+        say(f"unknown, failed or finished: {', '.join(map(str, outcome.unknown_job_ids))}")
 
 
 @filtered
@@ -328,7 +328,7 @@ def delete(
             act(client, "erase" if for_good else "delete", search, what="deleted", reason=reason,
                 dry_run=dry_run, yes=yes, as_json=as_json)  # fmt: skip
         return
-    confirm(f"Delete {_several(jobs)}{' for good' if for_good else ''}?", yes)
+    confirm(f"Delete {_several(jobs)}{' permanently' if for_good else ''}?", yes)
     with transaction_of(dsn) as client:
         if for_good:
             count = client.delete_jobs(job_ids=jobs)

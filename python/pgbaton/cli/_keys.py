@@ -20,9 +20,9 @@ FINISHED = ["completed", "stopped", "unscheduled", "unknown_stopped", "given_up"
 def show(
     queue: Queue,
     key: Annotated[str, typer.Argument(help="The singleton_key.", show_default=False)],
-    limit: Annotated[int, typer.Option(min=1, max=1000, help="Waiting jobs at most.")] = 20,
+    limit: Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of waiting jobs.")] = 20,
     history: Annotated[
-        int, typer.Option(min=0, help="Earlier jobs at most; finding them scans the history.")
+        int, typer.Option(min=0, help="Maximum number of earlier jobs; finding them scans the history.")
     ] = 10,
     dsn: Dsn = "",
     as_json: AsJson = False,
@@ -47,7 +47,7 @@ def show(
 
 def busiest(
     queue: Queue,
-    limit: Annotated[int, typer.Option(min=1, max=100, help="Rows at most.")] = 10,
+    limit: Annotated[int, typer.Option(min=1, max=100, help="Maximum number of rows.")] = 10,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:

@@ -72,7 +72,7 @@ def _json(parsed: Callable[[str], T], text: str, name: str) -> T:
         return parsed(text)
     except ValueError as error:
         raise typer.BadParameter(
-            f"the {name} is no JSON: {_why(error)}. A text is JSON in quotes: '\"text\"'"
+            f"the {name} is not JSON: {_why(error)}. A JSON string needs quotes: '\"text\"'"
         ) from error
     except RecursionError as error:
         raise typer.BadParameter(f"the {name} is nested too deeply") from error
@@ -126,10 +126,10 @@ def line_error(number: int, error: Exception) -> typer.BadParameter:
 
 # What is to be passed, in words of Python and of JSON.
 _PASS = {
-    "pass a str": "pass a text, in quotes",
+    "pass a str": "pass a string in quotes",
     "pass an int": "pass a whole number, without quotes",
     "pass True or False": "pass true or false",
-    "pass a dict of texts": "pass an object of texts",
+    "pass a dict of strings": "pass an object of strings",
 }
 
 

@@ -72,7 +72,7 @@ Schedule: TypeAlias = Annotated[
 Lanes: TypeAlias = Annotated[
     int | None,
     typer.Option(
-        "--max-lanes", help="Different combinations of priority, job type and tags at most."
+        "--max-lanes", help="Maximum combinations of priority, job type and tags."
     ),
 ]
 Description: TypeAlias = Annotated[str | None, typer.Option(help="Free-text description.")]
@@ -112,14 +112,14 @@ def create(
             max_lanes=max_lanes,
             description=description,
         )
-    print_done({"queue": queue}, f"queue {queue} is there", as_json)
+    print_done({"queue": queue}, f"queue {queue} is ready", as_json)
 
 
 def update(
     queue: Queue,
     policy: Policy = None,
     on_exhausted: Exhausted = None,
-    max_attempts: Annotated[int | None, typer.Option(help="Attempts at most.")] = None,
+    max_attempts: Annotated[int | None, typer.Option(help="Maximum attempts per job.")] = None,
     retry_delay: Delay = None,
     retry_backoff: Backoff = None,
     retry_delay_max: LongestDelay = None,
@@ -196,7 +196,7 @@ def limit(
         int | None, typer.Option(help="The same for each key; only for the policy singleton.")
     ] = None,
     rate_count: Annotated[
-        int | None, typer.Option("--rate-count", "--rate", help="Starts in any --per, at most.")
+        int | None, typer.Option("--rate-count", "--rate", help="Maximum job starts per --per.")
     ] = None,
     rate_interval: Annotated[
         str | None,
@@ -211,7 +211,7 @@ def limit(
     key_rate_count: Annotated[
         int | None,
         typer.Option(
-            "--key-rate-count", "--key-rate", help="Starts of each key in any --key-per, at most."
+            "--key-rate-count", "--key-rate", help="Maximum job starts of each key per --key-per."
         ),
     ] = None,
     key_rate_interval: Annotated[
@@ -302,7 +302,7 @@ def resume(
 def _say_paused(queue: str, key: str | None, is_paused: bool, as_json: bool) -> None:
     what = f"queue {queue}" if key is None else f"key {key} of queue {queue}"
     done = {"queue": queue, "singleton_key": key, "is_paused": is_paused}
-    print_done(done, f"{what} {'is paused' if is_paused else 'goes on'}", as_json)
+    print_done(done, f"{what} {'is paused' if is_paused else 'is resumed'}", as_json)
 
 
 def paused(
@@ -334,7 +334,7 @@ def drop(
     confirm(f"Drop queue {queue}{' with its live jobs' if force else ''}?", yes)
     with client_of(dsn) as client:
         client.drop_queue(queue, force)
-    print_done({"queue": queue}, f"queue {queue} is gone", as_json)
+    print_done({"queue": queue}, f"queue {queue} is dropped", as_json)
 
 
 def history(

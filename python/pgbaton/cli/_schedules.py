@@ -111,8 +111,8 @@ def delete(name: Name, yes: Yes = False, dsn: Dsn = "", as_json: AsJson = False)
     confirm(f"Delete schedule {name}?", yes)
     with client_of(dsn) as client:
         if not client.drop_schedule(name):
-            fail(f"there is no schedule {name}", "pgbaton schedule list shows those there are.")
-    print_done({"name": name}, f"schedule {name} is gone", as_json)
+            fail(f"there is no schedule {name}", "pgbaton schedule list shows the existing schedules.")
+    print_done({"name": name}, f"schedule {name} is deleted", as_json)
 
 
 def run(name: Name, dsn: Dsn = "", as_json: AsJson = False) -> None:

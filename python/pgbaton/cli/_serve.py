@@ -39,9 +39,9 @@ def serve(
     cleanup_interval: Annotated[
         int, typer.Option(min=0, help="Milliseconds between two runs of maintenance; 0: none.")
     ] = 60_000,
-    max_body: Annotated[int, typer.Option(min=1, help="Bytes that a request may have.")] = 1 << 20,
+    max_body: Annotated[int, typer.Option(min=1, help="Maximum request size in bytes.")] = 1 << 20,
     request_timeout: Annotated[
-        float, typer.Option(min=0.1, help="Seconds within which a request arrives, head and body.")
+        float, typer.Option(min=0.1, help="Seconds allowed for receiving a request's headers and body.")
     ] = 30,
     connections: Annotated[
         int,
@@ -84,7 +84,7 @@ def serve(
     )
     schedule = [milliseconds(part) for part in backoff_schedule.split(",") if part.strip()]
     for name in prepare(settings, queue or [], timedelta(milliseconds=lock_duration), schedule):
-        say(f"made queue {name}")
+        say(f"created queue {name}")
     with listening(host, port):
         run(settings, host, port, say)
 

@@ -23,7 +23,7 @@ NAMES = {"\x1b[A": "up", "\x1b[B": "down", "\t": "tab", "\x03": "q"}
 def top(
     every: Annotated[float, typer.Option(min=0.1, help="Refresh interval in seconds.")] = 2,
     once: Annotated[
-        bool, typer.Option("--once", help="Print one frame, as wide as COLUMNS says, and end.")
+        bool, typer.Option("--once", help="Print one frame, COLUMNS wide, and exit.")
     ] = False,
     dsn: Dsn = "",
 ) -> None:

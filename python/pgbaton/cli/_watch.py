@@ -106,14 +106,14 @@ def blocked(
         typer.Option("--jobs", help="List jobs whose dependency failed or was deleted instead."),
     ] = False,
     limit: Annotated[
-        int, typer.Option("--limit", min=1, max=1000, help="With --jobs: rows at most.")
+        int, typer.Option("--limit", min=1, max=1000, help="With --jobs: maximum number of rows.")
     ] = 100,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
     """List blocked keys, with the blocking job and its error."""
     if jobs and busy:
-        raise typer.BadParameter("--busy is about keys: leave it out, or --jobs")
+        raise typer.BadParameter("--busy cannot be combined with --jobs")
     with client_of(dsn) as client:
         if jobs:
             waits = client.blocked_jobs(queue, limit)
@@ -156,4 +156,4 @@ def audit(
     with client_of(dsn) as client:
         rows = client.list_audit(queue, job_id, limit, before_id)
     columns = ["id", "at", "actor", "action", "queue", "job_id", "singleton_key", "reason"]
-    print_rows(rows, columns, as_json, "nothing was done")
+    print_rows(rows, columns, as_json, "no audit entries")

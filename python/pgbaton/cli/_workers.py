@@ -46,7 +46,7 @@ def run(
     dsn: Annotated[
         str | None,
         typer.Option(
-            "--dsn", envvar="PGBATON_DSN", help="Which database; without it that of the worker."
+            "--dsn", envvar="PGBATON_DSN", help="Connection string; defaults to the worker's."
         ),
     ] = None,
     burst: Annotated[
@@ -61,7 +61,7 @@ def run(
         ),
     ] = None,
     log: Annotated[
-        LogLevel, typer.Option(help="The least level that is logged to stderr.")
+        LogLevel, typer.Option(help="Minimum level that is logged to stderr.")
     ] = LogLevel.INFO,
     reload: Annotated[
         bool, typer.Option("--reload", help="Restart when a Python file changes; for development.")
@@ -94,7 +94,7 @@ def load_worker(name: str) -> Worker:
         module = importlib.import_module(module_name)
     except ModuleNotFoundError as error:
         if error.name and f"{module_name}.".startswith(f"{error.name}."):
-            fail(f"there is no module {error.name}", "It is looked for from the current directory.")
+            fail(f"there is no module {error.name}", "Modules are imported from the current directory.")
         broken(module_name)
     except Exception:
         broken(module_name)
@@ -177,13 +177,13 @@ def _end_in_time(stop: Stop) -> None:
     """A call that does not come back keeps nobody waiting: what it had done is undone, or done."""
     stop.wait()
     time.sleep(PATIENCE)
-    say("pgbaton: ends without an answer to its last call")
+    say("pgbaton: exiting without a response to the last call")
     os._exit(FAILED)
 
 
 def _say_why(error: psycopg.Error) -> None:
     is_away = passes(error) and not is_tie(error)
-    what = "has no database" if is_away else "run_maintenance failed"
+    what = "cannot use the database" if is_away else "run_maintenance failed"
     say(f"pgbaton: {what}: {printable(sentence(error))}")
 
 

@@ -454,7 +454,7 @@ class PgbatonBackend(BaseTaskBackend):
         """Only tasks: a job must not have any function called that can be imported."""
         found = import_string(path)
         if not isinstance(found, Task):
-            raise Fail(f"{path} is no task")
+            raise Fail(f"{path} is not a task")
         return found
 
     def _look_up(self, result_id: str) -> tuple[JobInfo | None, list[JobAttempt]]:

@@ -56,7 +56,7 @@ async def one_act(
             outcome = await client.cancel_jobs(job_ids=[wanted])
             if not outcome.cancelled_job_ids:
                 raise HTTPException(
-                    409, f"job {wanted} failed, has ended or is not yours to cancel"
+                    409, f"job {wanted} has failed or finished, or you may not cancel it"
                 )
         case "erase":
             if await client.delete_jobs(job_ids=[wanted]) == 0:
@@ -85,7 +85,7 @@ def priority_of(body: dict[str, Any]) -> int:
     try:
         return int(given)
     except ValueError as error:
-        raise HTTPException(400, "priority is no whole number") from error
+        raise HTTPException(400, "priority is not a whole number") from error
 
 
 # All jobs that match ---------------------------------------------------------------------------

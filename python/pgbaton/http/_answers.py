@@ -66,7 +66,7 @@ async def database_error(_: Request, error: Exception) -> Response:
     if status >= 500:
         log.warning("a call failed: %s", error)
     if error.sqlstate is None:  # the rest may name hosts and users
-        return refusal(status, "the database cannot be asked")
+        return refusal(status, "the database is unavailable")
     message = error.diag.message_primary or type(error).__name__
     hint = {"hint": error.diag.message_hint} if error.diag.message_hint else {}
     return refusal(status, message, code=error.sqlstate, **hint)

@@ -54,7 +54,7 @@ class Events(StreamingResponse):
             async with aclosing(self._events):
                 await self.stream_response(send_in_time)
         except TimeoutError:
-            log.info("a stream ended: nobody read it for %s seconds", SEND_TIMEOUT)
+            log.info("closed a stream that was not read for %s seconds", SEND_TIMEOUT)
 
     async def _shutdown(self) -> None:
         await self._stopping.wait()

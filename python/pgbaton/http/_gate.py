@@ -46,14 +46,14 @@ class Gate:
         settings = self._settings
         is_open = any(route.matches(scope)[0] is Match.FULL for route in self._open_routes)
         if settings.callers is None and not is_one_of(headers.get("host", ""), settings.hosts):
-            return refusal(421, "this gateway is not called by that name")
+            return refusal(421, "the Host header does not name this gateway")
         if not is_open and is_from_elsewhere(headers):
-            return refusal(403, "a page of another origin may not call")
+            return refusal(403, "cross-origin requests are not allowed")
         if "transfer-encoding" in headers and "content-length" in headers:
-            return refusal(400, "a body has one length: Content-Length or Transfer-Encoding")
+            return refusal(400, "send either Content-Length or Transfer-Encoding, not both")
         caller = settings.caller_of(bearer(headers))
         if caller is None and not is_open:
-            no = refusal(401, "send Authorization: Bearer and a token that is known here")
+            no = refusal(401, "send Authorization: Bearer with a valid token")
             no.headers["WWW-Authenticate"] = "Bearer"
             return no
         if is_longer(headers.get("content-length", "0"), settings.max_body):

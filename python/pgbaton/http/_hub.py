@@ -165,18 +165,18 @@ class Hub:
                 if not has_more and not self._left:
                     await self._sleep()
             except psycopg.OperationalError as error:
-                log.warning("streams of %s wait: %s", self.queue, error)
+                log.warning("streams of %s are waiting: %s", self.queue, error)
                 if not self.streams:
                     self._left.clear()  # the leases end by themselves
                     return
                 await asyncio.sleep(delay)
                 delay = min(delay * 2, POLL)
             except psycopg.Error as error:
-                log.warning("the streams of %s end: %s", self.queue, error)
+                log.warning("closing the streams of %s: %s", self.queue, error)
                 self._end_streams()
             except Exception:
                 # Readers would get pings and never a message.
-                log.exception("the streams of %s end", self.queue)
+                log.exception("closing the streams of %s", self.queue)
                 self._end_streams()
 
     def _end_streams(self) -> None:

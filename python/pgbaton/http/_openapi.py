@@ -131,16 +131,16 @@ def schemas() -> dict[str, Schema]:
 
 
 MEANINGS = {
-    "400": "A parameter or the body is not as described here.",
-    "401": "No token, or one that is not known here.",
-    "403": "The role of the token may not do this, or a page of another origin called.",
+    "400": "A parameter or the body is invalid.",
+    "401": "The token is missing or unknown.",
+    "403": "The role of the token may not do this, or the request is cross-origin.",
     "404": "No such queue or message.",
-    "405": "The path knows other methods.",
-    "409": "The state of the message does not accept it, or its lock was lost.",
+    "405": "The method is not allowed for this path.",
+    "409": "The message's state does not allow this, or its lock was lost.",
     "413": f"The body is above the limit; default {MAX_BODY} bytes.",
     "415": "Content-Type is not application/json.",
-    "421": "Without tokens: the gateway is not called by that name.",
-    "503": "The database cannot be asked; try again.",
+    "421": "Without tokens: the Host header does not name this gateway.",
+    "503": "The database is unavailable; try again.",
 }
 ALWAYS = ("400", "401", "403", "404", "405", "413", "421", "503")
 
@@ -195,7 +195,7 @@ def paths() -> dict[str, Schema]:
         "in": "path",
         "required": True,
         "schema": ID,
-        "description": "Of a dead letter.",
+        "description": "Id of a dead letter.",
     }
     return {
         "/queue/enqueue": {
@@ -203,7 +203,7 @@ def paths() -> dict[str, Schema]:
         },
         "/queue/listen": {
             "get": operation(
-                "Be sent messages",
+                "Stream messages",
                 EVENTS,
                 parameters=[
                     parameter(
@@ -217,27 +217,27 @@ def paths() -> dict[str, Schema]:
         },
         "/queue/poll": {"get": operation("Take a message", ref("Polled"), parameters=[TOKENS])},
         "/queue/ack": {
-            "post": operation("A message was processed", ref("Ok"), "409", body="Ack")
+            "post": operation("Acknowledge a message", ref("Ok"), "409", body="Ack")
         },
         "/queue/nack": {
-            "post": operation("A message is to be retried", ref("Ok"), "409", body="Nack")
+            "post": operation("Reject a message so that it is retried", ref("Ok"), "409", body="Nack")
         },
         "/queue/stats": {"get": operation("Count messages", ref("Stats"))},
         "/queue/outcomes": {
             "get": operation(
-                "How messages ended, of those that have",
+                "Get the outcomes of finished messages",
                 many(ref("Outcome")),
                 parameters=[
                     parameter(
                         "id",
                         many(ID) | {"maxItems": MOST_OUTCOMES},
-                        "Of which messages, one parameter each.",
+                        "Message ids, one parameter each.",
                         style="form", explode=True,
                     ),
                     parameter(
                         "wait",
                         {"type": "integer", "minimum": 0, "maximum": LONGEST_WAIT},
-                        "Seconds to wait until all have ended; default 0.",
+                        "Seconds to wait until all have finished; default 0.",
                     ),
                     parameter(
                         "Result-Token",
@@ -248,9 +248,9 @@ def paths() -> dict[str, Schema]:
             )
         },
         "/queue/limits": {
-            "get": operation("How many messages may run and start", ref("Limits")),
+            "get": operation("Get the concurrency and rate limits", ref("Limits")),
             "put": operation(
-                "Set all limits; what is left out has none", ref("Limits"), "409", body="SetLimits"
+                "Set all limits; omitted limits are removed", ref("Limits"), "409", body="SetLimits"
             ),
         },
         "/queue/dlq": {
@@ -261,12 +261,12 @@ def paths() -> dict[str, Schema]:
                     parameter(
                         "limit",
                         {"type": "integer", "minimum": 0, "maximum": MOST_ROWS},
-                        "How many; default 50.",
+                        "Maximum number of dead letters; default 50.",
                     ),
                     parameter(
                         "offset",
                         {"type": "integer", "minimum": 0, "maximum": 999_999_999},
-                        "How many to leave out; default 0.",
+                        "Number of dead letters to skip; default 0.",
                     ),
                 ],
             ),
@@ -276,12 +276,12 @@ def paths() -> dict[str, Schema]:
         },
         "/queue/dlq/{id}": {
             "parameters": [one],
-            "get": operation("Look at a dead letter", ref("DeadMessage"), "409"),
+            "get": operation("Get a dead letter", ref("DeadMessage"), "409"),
             "delete": operation("Delete a dead letter", ref("Ok"), "409"),
         },
         "/queue/dlq/{id}/requeue": {
             "parameters": [one],
-            "post": operation("Enqueue a dead letter anew", ref("Requeued"), "409"),
+            "post": operation("Requeue a dead letter", ref("Requeued"), "409"),
         },
         "/keys": {
             "get": operation(

@@ -44,7 +44,7 @@ def search_of(given: Mapping[str, str]) -> JobSearch:
         try:
             search["payload"] = checked(given["payload"])
         except (ValueError, RecursionError) as error:
-            raise HTTPException(400, 'payload is no JSON: {"order": 17}') from error
+            raise HTTPException(400, 'payload is not JSON such as {"order": 17}') from error
     return cast(JobSearch, search)
 
 
@@ -53,7 +53,7 @@ def instant_of(name: str, text: str) -> datetime:
     try:
         instant = datetime.fromisoformat(text)
     except ValueError as error:
-        raise HTTPException(400, f"{name} is no instant: 2030-01-31T12:00:00Z") from error
+        raise HTTPException(400, f"{name} is not a timestamp such as 2030-01-31T12:00:00Z") from error
     if instant.tzinfo is None:
         raise HTTPException(400, f"{name} has no time zone: 2030-01-31T12:00:00Z")
     return instant

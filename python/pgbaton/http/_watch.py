@@ -192,8 +192,8 @@ async def seen(call: Awaitable[list[Any]]) -> dict[str, Any]:
         rows = await call
     except psycopg.Error as error:
         if error.sqlstate is None:
-            log.warning("the page cannot look: %s", error)
-            return {"error": "the database cannot be asked"}
+            log.warning("the dashboard cannot query the database: %s", error)
+            return {"error": "the database is unavailable"}
         return {"error": sentence(error), "code": error.sqlstate}
     return {"rows": rows, "count": len(rows)}
 

@@ -27,7 +27,7 @@ def too_many() -> Refusal:
     return Refusal(
         "54000",
         f"the bad rows of a task are longer than {MOST_CHARACTERS:,} characters",
-        "Put so many aside into a queue, with bad_rows_queue.",
+        "Use bad_rows_queue to quarantine this many rows.",
     )
 
 

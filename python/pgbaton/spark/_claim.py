@@ -314,7 +314,7 @@ class Claim:
             if job_id is None:
                 raise ValueError('column "id" is null in some row')
             if job_id not in self._tokens:
-                raise ValueError(f"job {job_id} is not of this claim")
+                raise ValueError(f"job {job_id} is not part of this claim")
             value = values[0] if values else None
             if value is not None and "\0" in value:
                 raise ValueError(f'column "{name}" holds a NUL character, which PostgreSQL cannot')

@@ -119,7 +119,7 @@ def _stage(options: Mapping[str, str], schema: StructType, run_id: str) -> Stage
         write = Write.prepare(target, options, columns, run_id)
     if write.requires_key and "singleton_key" not in columns:
         message = f'there is no column "singleton_key", and "{write.queue}" is a FIFO queue'
-        raise Refused(str(Refusal("PB005", message, "Add it: what is to stay in order.")))
+        raise Refused(str(Refusal("PB005", message, "Add it: jobs with the same key run in order.")))
     return Stage(write, fields)
 
 

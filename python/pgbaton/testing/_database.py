@@ -123,5 +123,5 @@ async def require_test(target: Target) -> None:
     [(name,)] = await target.rows("select current_catalog::text")
     if "test" not in name.lower():
         raise ValueError(
-            f"this is for databases of tests, which have `test` in their name, not for {name!r}"
+            f"this is only for test databases, which have `test` in their name, not for {name!r}"
         )

@@ -69,7 +69,7 @@ def report(
 ) -> str:
     subject = f"{what!r}" if isinstance(what, Task) else f"queue {what!r}"
     wanted = "none" if count is None else f"{fitting} instead of {count}"
-    lines = [f"{wanted} of the {len(candidates)} jobs of {subject} fits:", *shown(expected)]
+    lines = [f"{wanted} of the {len(candidates)} jobs of {subject} matches:", *shown(expected)]
     others = [job for job in candidates if differing(job, expected)]
     if not candidates:
         lines[0] = f"{subject} has no jobs; wanted:"

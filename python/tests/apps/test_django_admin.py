@@ -44,7 +44,7 @@ def rows(page: str) -> list[list[str]]:
 
 def test_the_admin_leads_to_the_jobs(browser: Any, shop: Shop) -> None:
     assert JOBS in text_of(browser.get("/admin/"))
-    assert rows(text_of(browser.get(JOBS))) == [["No job fits."]]
+    assert rows(text_of(browser.get(JOBS))) == [["No matching jobs."]]
 
 
 def test_jobs_are_listed_and_found(browser: Any, shop: Shop) -> None:

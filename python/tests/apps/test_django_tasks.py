@@ -380,7 +380,7 @@ def test_a_key_that_cannot_be_made_is_refused_at_once(
 def test_a_key_is_no_text_of_just_anything(field: str, made: Any, shop: Shop) -> None:
     from shop.tasks import remind
 
-    with pytest.raises(BadArguments, match=f"the {field} of remind is .*: make it a text"):
+    with pytest.raises(BadArguments, match=f"the {field} of remind is .*: return a string"):
         remind.using(**{field: lambda order_id: made}).enqueue(7)
 
 

@@ -213,7 +213,7 @@ def test_what_handlers_raise(way: Any, test_dsn: str) -> None:
             run_jobs(to, worker)
         assert told[-1] == ("failed for good", "never")
         client.enqueue_job("q", "object")
-        with pytest.raises(AssertionError, match="no JSON value"):
+        with pytest.raises(AssertionError, match="not a JSON value"):
             run_jobs(to, worker)
 
 
@@ -389,7 +389,7 @@ def test_assert_enqueued_shows_what_differs(test_dsn: str) -> None:
         with pytest.raises(AssertionError) as caught:
             assert_enqueued(client, "q", {"id": 1, "lines": [{"sku": "a"}, {"sku": "c"}]})
         said = str(caught.value).splitlines()
-        assert said[0] == "none of the 2 jobs of queue 'q' fits:"
+        assert said[0] == "none of the 2 jobs of queue 'q' matches:"
         assert "the nearest, job" in str(caught.value)
         assert [line.split() for line in said if line.startswith(("-", "+"))] == [
             ["-", '"sku":', '"c"'],

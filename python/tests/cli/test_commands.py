@@ -292,7 +292,7 @@ def test_paused_keys_are_listed(run: Command, client: Client) -> None:
 
 
 def test_the_audit_says_who_did_what(run: Command, client: Client) -> None:
-    assert run("audit", "--job", 1).stderr == "nothing was done\n"
+    assert run("audit", "--job", 1).stderr == "no audit entries\n"
     failed = fail_one(client)
     run.out("job", "retry", failed)
     [job] = client.claim_job_batch("worker", ["orders"])
@@ -354,7 +354,7 @@ def test_jobs_are_moved_in_time_and_priority(run: Command, client: Client) -> No
     assert run.json("job", "reschedule", first) == {"moved": 1, "in_line": 0}
     assert run.json("job", "priority", second, "--to", 7) == {"moved": 1, "in_line": 1}
     assert client.get_job(second).priority == 7
-    assert "'soon' is no instant" in run("job", "reschedule", first, "--at", "soon").stderr
+    assert "'soon' is not a timestamp" in run("job", "reschedule", first, "--at", "soon").stderr
     assert run("job", "priority", first, 10**15, "--to", 8).exit_code == 1
     assert client.get_job(first).priority == 100
 

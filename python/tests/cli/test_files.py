@@ -118,7 +118,7 @@ def test_csv_shapes_and_options(enqueue, content, options, payloads):
         ("a.csv", b"a,b\n1,2\n3,K\xf6ln", "line 3: not UTF-8"),
         ("a.json", "[1,\n2,\n]", "line 3: a value is missing"),
         ("a.json", '[1,\n{"a": 2', "line 2: a bracket or quote"),
-        ("a.json", "[1,\n\n2 3]", "line 3: the payload is no JSON"),
+        ("a.json", "[1,\n\n2 3]", "line 3: the payload is not JSON"),
         ("a.json", "[1]\n[2]", "line 2: text after the array"),
         ("a.xlsx", "PK\x03\x04", "line 1: this is a workbook"),
         ("a", "1\n2", "line 1: cannot tell the format"),

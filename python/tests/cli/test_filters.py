@@ -59,7 +59,7 @@ def test_a_list_by_each_option(run: Command, client: Client) -> None:
     }
     for options, wanted in expected.items():
         assert ids(run, *options) == wanted, options
-    assert run("job", "list", "--state", "cancelling").stderr == "no job fits\n"
+    assert run("job", "list", "--state", "cancelling").stderr == "no matching jobs\n"
     wrong = run("job", "list", "--state", "dead")
     assert (wrong.exit_code, "given_up" in wrong.stderr) == (1, True)
 
@@ -71,7 +71,7 @@ def test_a_long_list_goes_on_where_it_ended(run: Command, client: Client) -> Non
     rest = run.json("job", "list", "--queue", "mail", "--after", page["next_after"])
     assert ([job["id"] for job in rest["jobs"]], rest["next_after"]) == (made[1::-1], None)
     said = run("job", "list", "--limit", 5, "--queue", "mail").stderr
-    assert said == f"there are more; go on with --after {page['next_after']}\n"
+    assert said == f"there are more; continue with --after {page['next_after']}\n"
 
 
 def test_a_list_goes_on_until_it_has_found_enough(run: Command, client: Client) -> None:
@@ -171,7 +171,7 @@ def test_all_that_fit_are_counted_before_it_asks(
     said = run("job", "cancel", "--queue", "mail", input="y\n")
     assert (said.exit_code, "cancelled 1,234 jobs" in said.stderr) == (0, True)
     assert {job.state for job in client.list_jobs(made)} == {"unscheduled"}
-    assert run("job", "cancel", "--queue", "mail").stderr == "no job fits\n"
+    assert run("job", "cancel", "--queue", "mail").stderr == "no matching jobs\n"
 
 
 def test_what_was_done_before_the_connection_was_lost(
@@ -192,8 +192,8 @@ def test_what_was_done_before_the_connection_was_lost(
     monkeypatch.setattr(Client, "act_on_jobs", act)
     said = run("job", "cancel", "--queue", "mail", "--yes")
     assert said.exit_code == 1
-    assert "cancelled 500 jobs before it failed. The step that was under way may" in said.stderr
-    assert "The others are as they were." in said.stderr
+    assert "cancelled 500 jobs before it failed. The step in progress may" in said.stderr
+    assert "The others are unchanged." in said.stderr
 
 
 @pytest.mark.parametrize(

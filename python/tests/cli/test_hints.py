@@ -159,5 +159,5 @@ def test_a_port_that_is_taken(run: Command, client: Client, command: str) -> Non
     assert failed.exit_code == 1
     assert failed.stderr.splitlines()[-2:] == [
         f"pgbaton: port {port} of 127.0.0.1 is in use",
-        "hint: Pass another --port, or stop what has it.",
+        "hint: Pass another --port, or stop the process that uses it.",
     ]

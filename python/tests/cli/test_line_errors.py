@@ -109,7 +109,7 @@ def check_refused(
 @pytest.mark.parametrize(
     ("line", "said"),
     [
-        ('{"on_duplicate": 5}', "on_duplicate: 5 is not a text: pass a text, in quotes"),
+        ('{"on_duplicate": 5}', "on_duplicate: 5 is not a string: pass a string in quotes"),
         (
             '{"priority": "x"}',
             "priority: 'x' is not an integer: pass a whole number, without quotes",

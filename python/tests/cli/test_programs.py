@@ -139,7 +139,7 @@ def test_upkeep_goes_on_after_a_lost_connection(client: Client, dsn: str) -> Non
             while "recovered 1" not in upkeep.stdout.readline():
                 pass
             with outage(dsn):
-                assert "has no database" in upkeep.stderr.readline()
+                assert "cannot use the database" in upkeep.stderr.readline()
 
 
 def in_terminal(*arguments: str, answer: bytes | None = None) -> tuple[int, str]:

@@ -134,7 +134,7 @@ def test_a_server_that_restarts(how: str) -> None:
             for _ in range(2):
                 does_its_work(process, own)
                 own.stop() if how == "stopped" else kill_server(own)
-                said(process, "has no database")
+                said(process, "cannot use the database")
                 own.start()
             does_its_work(process, own)
 
@@ -211,7 +211,7 @@ def test_a_primary_that_is_lost() -> None:
         ):
             does_its_work(process, primary)
             kill_server(primary)
-            said(process, "has no database")
+            said(process, "cannot use the database")
             promote(standby)
             does_its_work(process, standby)
 
@@ -235,7 +235,7 @@ def test_a_call_that_hangs_as_it_is_told_to_end(server: Server) -> None:
             before = monotonic()
             _, complaint = process.communicate(timeout=60)
             assert 5 < monotonic() - before < 30
-            assert "ends without an answer to its last call" in complaint
+            assert "exiting without a response to the last call" in complaint
             assert process.returncode == 1
         finally:
             os.kill(backend, signal.SIGCONT)

@@ -201,7 +201,7 @@ def test_a_port_that_is_taken_leaves_no_socket_open() -> None:
         ("[a]\nrole = 'r'\nsha256 = 'abc'\n", "64 hexadecimal digits"),
         ("[a]\nrole = 'r'\nsha256 = 1\n", "needs sha256 and role"),
         ("[a]\nrole = 'r'\nsha256 = '{0}'\ntoken = 'x'\n", "nothing else"),
-        ("[a]\nrole = 'r'\nsha256 = '{0}'\n[b]\nrole = 'r'\nsha256 = '{0}'\n", "one token"),
+        ("[a]\nrole = 'r'\nsha256 = '{0}'\n[b]\nrole = 'r'\nsha256 = '{0}'\n", "the same token"),
     ],
 )
 def test_a_tokens_file_that_says_something_else(tmp_path: Path, text: str, said: str) -> None:

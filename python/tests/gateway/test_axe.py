@@ -175,5 +175,5 @@ def test_signing_in(browser: Browser, guarded: Served, look: str) -> None:
     for page in opened(browser, guarded, **LOOKS[look]):
         page.get_by_label("Token").fill("wrong")
         page.get_by_role("button", name="Sign in").click()
-        expect(page.get_by_role("alert")).to_have_text("That token is not known here.")
+        expect(page.get_by_role("alert")).to_have_text("Unknown token.")
         assert violations(page) == []

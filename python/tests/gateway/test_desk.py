@@ -199,7 +199,7 @@ def test_all_that_match_are_moved(page: Page, client: Client) -> None:
     bulk.get_by_role("button", name="Reschedule all").click()
     expect(page.get_by_role("dialog", name="Reschedule 1,200 jobs?")).to_be_visible()
     assert client.live_stats(name)[0].scheduled == 0  # counted, and not touched
-    answer(page, "Reschedule all", **{"Not before": "2040-01-01T09:00", "Reason": "a holiday"})
+    answer(page, "Reschedule all", **{"Earliest start": "2040-01-01T09:00", "Reason": "a holiday"})
     expect(said(page)).to_have_text("Rescheduled 1,200 jobs.")
     assert client.live_stats(name)[0].scheduled == 1200
     bulk.get_by_role("button", name="Priority of all").click()
@@ -297,7 +297,7 @@ def test_a_job_is_moved_in_time_and_in_line(page: Page, client: Client, queue: s
     show_job(page, job_id)
     press(page, "Reschedule")
     at = datetime.now(UTC) + timedelta(hours=2)
-    page.get_by_role("dialog").get_by_label("Not before").fill(local(page, at))
+    page.get_by_role("dialog").get_by_label("Earliest start").fill(local(page, at))
     answer(page, "Reschedule")
     expect(said(page)).to_contain_text(re.compile(rf"Job {job_id} runs from .* on\."))
     run_at = client.get_job(job_id).run_at

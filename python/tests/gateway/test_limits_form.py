@@ -12,10 +12,10 @@ from serving import Served
 
 from pgbaton import Client, QueueLimits
 
-RUN, START, INTERVAL = "Run at once, at most", "Start in an interval", "This interval, in seconds"
-BURST, OF_KEY = "Of these at once", "Of each key run at once"
-KEY_START, KEY_INTERVAL = "Of each key start", "This interval of a key"
-KEY_BURST = "Of these of a key at once"
+RUN, START, INTERVAL = "Max running jobs", "Max starts per interval", "Interval in seconds"
+BURST, OF_KEY = "Burst size", "Max running per key"
+KEY_START, KEY_INTERVAL = "Max starts per key", "Per-key interval"
+KEY_BURST = "Per-key burst"
 
 
 def line_of(page: Page, queue: str) -> Locator:

@@ -156,7 +156,7 @@ def run_now(scene: Scene) -> None:
 def put_off(scene: Scene) -> None:
     scene.show(scene.later)
     scene.click("Reschedule", "#job-detail")
-    scene.page.get_by_role("dialog").get_by_label("Not before").fill("2040-01-01T09:00:00")
+    scene.page.get_by_role("dialog").get_by_label("Earliest start").fill("2040-01-01T09:00:00")
     scene.yes("Reschedule")
     scene.says("runs from 2040-01-01")
 

@@ -264,7 +264,7 @@ def test_jobs_are_found_by_a_filter_that_stands_in_the_address(
     expect(found).to_contain_text(str(made[7]))
     form.get_by_label("Payload contains").fill("no json")
     page.keyboard.press("Enter")
-    expect(note).to_contain_text("payload is no JSON")
+    expect(note).to_contain_text("payload is not JSON")
     expect(found).to_have_count(0)
 
     form.get_by_label("Payload contains").fill("")
@@ -442,7 +442,7 @@ def test_a_token_is_asked_for_once(browser: Browser, guarded: Served, orders: st
     for page in opened(browser, guarded):
         page.get_by_label("Token").fill("wrong")
         page.get_by_role("button", name="Sign in").click()
-        expect(page.get_by_role("alert")).to_have_text("That token is not known here.")
+        expect(page.get_by_role("alert")).to_have_text("Unknown token.")
         page.get_by_label("Token").fill("shop")
         page.keyboard.press("Enter")
         expect(row(page, "queues", orders)).to_be_visible()

@@ -181,7 +181,7 @@ def test_what_was_done_before_the_connection_was_lost(
     page, held = under_way
     held.is_there().fulfill(status=502, body="<h1>Bad Gateway</h1>")
     expect(page.locator("#said")).to_have_text(
-        "the gateway answered 502, and no JSON. Skipped 500 jobs. The step in progress may"
+        "the gateway answered 502, without JSON. Skipped 500 jobs. The step in progress may"
         " have been done, too. The others are unchanged."
     )
     assert client.queue_stats(queue)[0].dlq == 700

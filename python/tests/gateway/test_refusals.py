@@ -138,7 +138,7 @@ def test_of_limits_of_a_queue_that_is_gone(place: Place) -> None:
     place.ask(line.get_by_role("button", name="Limits of queue"))
     place.client.drop_queue(place.queue, force=True)
     dialog = place.page.get_by_role("dialog")
-    place.answer("Set limits", **{"Run at once": "2"})
+    place.answer("Set limits", **{"Max running jobs": "2"})
     expect(dialog).to_contain_text(f'Not set: queue "{place.queue}" does not exist')
     place.client.create_queue(place.queue)
     place.answer("Close")
@@ -186,7 +186,7 @@ def test_of_all_that_match(place: Place) -> None:
 @pytest.mark.parametrize(
     ("label", "text", "words"),
     [
-        ("Payload contains", "{", "payload is no JSON"),
+        ("Payload contains", "{", "payload is not JSON"),
         ("In queue", "nowhere", 'queue "nowhere" does not exist'),
     ],
 )
@@ -226,7 +226,7 @@ def test_what_may_not_be_done_any_more(narrowed: tuple[Place, Callable[[], None]
     refused(place, f'may not operate on queue "{place.queue}"')
     place.ask(place.button(job, "Cancel"))
     place.answer("Cancel")
-    refused(place, "not yours to cancel")
+    refused(place, "you may not cancel it")
 
 
 def test_a_gateway_that_is_not_there(place: Place) -> None:

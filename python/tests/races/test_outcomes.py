@@ -81,7 +81,7 @@ def test_a_client_waits(races_dsn: str, job: tuple[int, int]) -> None:
         timer.join()
         assert (outcome.job_id, outcome.state) == (job[0], JobState.COMPLETED)
         assert outcome.result == {"n": 1}
-        with pytest.raises(ValueError, match="a day at most"):
+        with pytest.raises(ValueError, match="at most one day"):
             client.wait_for_outcomes([job[0]], timedelta(days=2))
         with pytest.raises(TypeError, match="timedelta"):
             client.wait_for_outcomes([job[0]], 5)  # type: ignore[arg-type]

@@ -205,7 +205,7 @@ def test_bad_calls_change_nothing(spark: SparkSession, dsn: str, conn: Conn, job
         for message, rows, schema in (
             ('no column "id", but job', [(first,)], "job long"),
             ('"id" is null', [(None,)], "id long"),
-            (f"job {second + 1000} is not of this claim", [(second + 1000,)], "id long"),
+            (f"job {second + 1000} is not part of this claim", [(second + 1000,)], "id long"),
             (f"job {first} comes twice", [(first, "1"), (first, "2")], "id long, result string"),
             ("id is a column of double: pass one of bigint", [(first + 0.5,)], "id double"),
             (

@@ -237,7 +237,7 @@ def test_an_older_package_refuses_a_newer_schema(dsn: str, newer: str) -> None:
     with psycopg.connect(dsn) as conn:
         conn.execute(f"comment on schema pgbaton is 'pgbaton {newer} build 0'".encode())
     for call in (installer.install, installer.upgrade):
-        with pytest.raises(installer.InstallError, match="there is no way back"):
+        with pytest.raises(installer.InstallError, match="downgrades are not supported"):
             call(dsn)
 
 

@@ -162,7 +162,7 @@ def test_a_claim_that_fails_takes_no_outcome_back(
             wait_for_all(client, ids)
         assert runs_of(client, ids) == [1] * 3
         assert [client.get_job(job_id).result for job_id in ids] == ["well"] * 3
-    assert "has no queue news" in caplog.text
+    assert "is waiting for queue news" in caplog.text
 
 
 def test_a_worker_that_stops_claims_nothing_along(dsn: str, client: Client, calls) -> None:

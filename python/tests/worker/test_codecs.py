@@ -247,5 +247,5 @@ def test_tasks_pass_through_both(client: Client, dsn: str) -> None:
 
 def test_a_process_has_to_know_them(dsn: str) -> None:
     worker = Worker(dsn, decode=lambda job: job.payload)
-    with pytest.raises(TypeError, match="of a process must be functions of a module"):
+    with pytest.raises(TypeError, match="must be module-level functions for a process handler"):
         worker.handler("mail", process=True)(double)

@@ -148,7 +148,7 @@ def test_a_worker_outlives_its_connections(
         conn.close()
         with outage(dsn):
             go_on.set()
-            wait_until(lambda: "has no database" in caplog.text)
+            wait_until(lambda: "cannot use the database" in caplog.text)
         with Client(dsn) as again:
             wait_for_state(again, job_id, "completed")
             assert again.get_job(job_id).attempt == 1
@@ -156,7 +156,7 @@ def test_a_worker_outlives_its_connections(
             terminate_all(dsn)
         with Client(dsn) as again:
             wait_for_state(again, again.enqueue_job("mail", "now"), "completed")
-    assert "has its database again" in caplog.text
+    assert "can use the database again" in caplog.text
 
 
 def listening(dsn: str) -> list[Any]:
@@ -187,7 +187,7 @@ def test_a_worker_outlives_a_restart_of_the_server(
             wait_for_state(client, first, "active")
         home.stop()
         go_on.set()
-        wait_until(lambda: "has no database" in caplog.text)
+        wait_until(lambda: "cannot use the database" in caplog.text)
         home.start()
         with Client(home.dsn) as client:
             wait_for_state(client, first, "completed")
@@ -205,7 +205,7 @@ def test_a_worker_stops_while_the_database_is_away(
     with running(worker) as it, Client(home.dsn) as client:
         wait_until(lambda: any(w.asleep_at for w in client.list_workers()))
         home.stop()
-        wait_until(lambda: "has no database" in caplog.text)
+        wait_until(lambda: "cannot use the database" in caplog.text)
         it.stop()
         it.join()
 
@@ -388,7 +388,7 @@ def test_a_queue_that_is_dropped_is_missed_while_the_others_go_on(
         wait_for_state(client, client.enqueue_job("other"), "completed")
         client.drop_queue("other", force=True)
         wait_for_state(client, client.enqueue_job("mail"), "completed")
-        wait_until(lambda: "has no queue other" in caplog.text)
+        wait_until(lambda: "is waiting for queue other" in caplog.text)
         wait_for_state(client, client.enqueue_job("mail"), "completed")
 
 
@@ -429,5 +429,5 @@ def test_a_claim_that_loses_to_other_transactions_is_made_again(
     finally:
         conn.execute(before.encode())
         conn.execute("drop sequence public.tie")
-    assert "has no database" not in caplog.text
-    assert ("is slower than others each time: a tie" in caplog.text) is (ties > 10)
+    assert "cannot use the database" not in caplog.text
+    assert ("is backing off after repeated transaction conflicts: a tie" in caplog.text) is (ties > 10)

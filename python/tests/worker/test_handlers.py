@@ -269,7 +269,7 @@ class Unspeakable(Exception):
         (KeyboardInterrupt(), "KeyboardInterrupt"),
         (GeneratorExit(), "GeneratorExit"),
         (asyncio.CancelledError(), "CancelledError"),
-        (pgbaton.Cancelled(), "nobody had asked it to stop"),
+        (pgbaton.Cancelled(), "it was not asked to stop"),
         (pgbaton.Fail("", permanent=False), "no message"),
         (pgbaton.Retry("a\0b"), "a\\0b"),
     ],
@@ -297,7 +297,7 @@ def test_a_result_that_is_no_json_fails_the_job(
     client: Client, worker: Worker, result: Any
 ) -> None:
     job = ended(client, worker, lambda job: result)
-    assert "what is no JSON value" in (job.error_message or "")
+    assert "result is not a JSON value" in (job.error_message or "")
 
 
 def test_a_worker_makes_do_with_the_threads_that_it_can_have(
@@ -423,7 +423,7 @@ def test_a_process_handler_runs_in_another_process(dsn: str, client: Client) -> 
         ("exit", "SystemExit: 3"),
         ("die", "the process of the handler exited with code 7"),
         ("kill", "the process of the handler was killed by SIGKILL"),
-        ("set", "what is no JSON value"),
+        ("set", "result is not a JSON value"),
     ],
 )
 def test_a_process_handler_that_fails(dsn: str, client: Client, what: str, says: str) -> None:
@@ -564,7 +564,7 @@ def test_bad_handlers_are_refused(worker: Worker) -> None:
     async def coroutine(job: RunningJob) -> None: ...
 
     worker.handler("mail")(coroutine)
-    with pytest.raises(ValueError, match="has a handler for job type None already"):
+    with pytest.raises(ValueError, match="already has a handler for job type None"):
         worker.handler("mail")(coroutine)
     with pytest.raises(ValueError, match="memory_limit needs process=True"):
         worker.handler("mail", "x", memory_limit=1)

@@ -85,7 +85,7 @@ def test_a_thread_that_never_ends_is_given_up_after_its_timeout(
     job_id = client.enqueue_job("short")
     with running(worker), caplog.at_level(logging.WARNING, "pgbaton.worker"):
         wait_until(lambda: client.run_maintenance() and client.get_job(job_id).state == "failed")
-    assert "runs longer than 0:00:00.5" in caplog.text
+    assert "exceeded its timeout of 0:00:00.5" in caplog.text
     assert client.get_job(job_id).attempt == 1
 
 
@@ -124,7 +124,7 @@ def test_the_next_job_of_a_key_waits_for_a_handler_that_lost_its_lease(
         wait_until(lambda: gate.inside == [first])
         take_away(client, first)
         if kind == "sync":
-            wait_until(lambda: "still runs its key" in caplog.text)
+            wait_until(lambda: "is still running its key" in caplog.text)
             assert gate.entered == [first]
         else:  # it is interrupted, and runs again
             wait_until(lambda: len(gate.entered) == 2)
@@ -133,7 +133,7 @@ def test_the_next_job_of_a_key_waits_for_a_handler_that_lost_its_lease(
             wait_for_state(client, job_id, "completed")
     assert gate.most_at_once == 1
     assert gate.entered == [first, first, second]
-    assert "was lost: its outcome is dropped" in caplog.text
+    assert "lost its lease: its outcome is dropped" in caplog.text
 
 
 def test_two_workers_of_one_process_mind_each_others_keys(
@@ -148,7 +148,7 @@ def test_two_workers_of_one_process_mind_each_others_keys(
         wait_until(lambda: gate.inside == [first])
         with running(other):
             take_away(client, first)
-            wait_until(lambda: "still runs its key" in caplog.text)
+            wait_until(lambda: "is still running its key" in caplog.text)
             gate.opened.set()
             for job_id in (first, second):
                 wait_for_state(client, job_id, "completed")

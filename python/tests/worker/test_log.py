@@ -42,14 +42,14 @@ def test_the_fifo_lines(dsn: str, client: Client, conn, caplog: pytest.LogCaptur
         ("WARNING", "[FIFO] orders/a blocked for 0s - current attempt on retry 2/2"),
         (
             "ERROR",
-            f"[FIFO] orders/a blocked - job {job_id} failed for good: "
+            f"[FIFO] orders/a blocked - job {job_id} failed permanently: "
             "retry_job, skip_job or delete_job",
         ),
     ]
     assert [line for line in said if "/b" in line[1]] == [
         (
             "ERROR",
-            f"[FIFO] orders/b blocked - job {gave_up} failed for good: "
+            f"[FIFO] orders/b blocked - job {gave_up} failed permanently: "
             "retry_job, skip_job or delete_job",
         )
     ]
@@ -76,7 +76,7 @@ def test_a_failure_is_logged_with_its_traceback(
     with running(worker):
         wait_for_state(client, job_id, "failed")
     [record] = [r for r in caplog.records if r.__dict__.get("pgbaton_event") == "failed"]
-    said = f"job {job_id} of queue mail failed for good, attempt 1 of 1: ValueError: no such street"
+    said = f"job {job_id} of queue mail failed permanently, attempt 1 of 1: ValueError: no such street"
     assert record.message.startswith(said)
     assert 'raise ValueError("no such street")' in caplog.text
     fields = record.__dict__

@@ -260,13 +260,13 @@ def test_a_missing_queue_is_waited_for_while_the_others_go_on(
         wait_for_state(client, client.enqueue_job("later"), "completed")
         client.drop_queue("later", force=True)
         client.enqueue_job("mail")
-        wait_until(lambda: caplog.text.count("has no queue later") == 2)
+        wait_until(lambda: caplog.text.count("is waiting for queue later") == 2)
         client.create_queue("also later")
         wait_for_state(client, client.enqueue_job("also later"), "completed")
         wait_for_state(client, client.enqueue_job("mail"), "completed")
     said = [r for r in caplog.records if r.__dict__.get("pgbaton_event") == "no queue"]
     assert all(r.levelno == logging.ERROR for r in said)
-    assert [r for r in said if "has no queue also later: it waits" in r.getMessage()]
+    assert [r for r in said if "is waiting for queue also later to be created" in r.getMessage()]
     assert len(said) == 3  # once each time that a queue goes missing
 
 

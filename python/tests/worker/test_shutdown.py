@@ -107,7 +107,7 @@ def test_what_runs_may_finish_and_nothing_else_begins(
     wait_until(lambda: client.get_job(ids[2]).progress)
     later = client.enqueue_job("mail", str(door), job_type="sync")
     process.send(number)
-    wait_until(lambda: process.has_logged("stops, 3 jobs still run"))
+    wait_until(lambda: process.has_logged("is stopping, 3 jobs still running"))
     door.touch()
     assert process.end() == 0
     assert process.said[-1] == "returned"
@@ -129,7 +129,7 @@ def test_what_does_not_finish_in_time_goes_back_without_costing_an_attempt(
     process.send(signal.SIGTERM)
     assert process.end() == 0
     assert process.has_said(f"interrupted {ids[1]}")
-    assert process.has_logged(f"job {ids[0]} of queue mail goes back while its handler still runs")
+    assert process.has_logged(f"job {ids[0]} of queue mail is released while its handler is still running")
     for job in map(client.get_job, ids):
         assert (job.state, job.attempt, job.error_message) == ("retry", 0, None)
     assert len(client.claim_job_batch("next", ["mail"])) == 3
@@ -160,7 +160,7 @@ def test_the_second_signal_ends_it_at_once(
     process = start(3, 3600)
     wait_until(lambda: process.has_said(f"begun {job_id}"))
     process.send(signal.SIGINT)
-    wait_until(lambda: process.has_logged("stops, 1 jobs still run"))
+    wait_until(lambda: process.has_logged("is stopping, 1 jobs still running"))
     process.send(signal.SIGINT)
     assert process.end() == 0
     job = client.get_job(job_id)
@@ -399,7 +399,7 @@ def test_a_worker_runs_once_at_a_time(dsn: str, client: Client) -> None:
     worker.handler("mail")(lambda job: None)
     with running(worker):
         wait_until(lambda: worker._supervisor)
-        with pytest.raises(ValueError, match="runs already"):
+        with pytest.raises(ValueError, match="is already running"):
             asyncio.run(worker.run_async())
 
 

@@ -43,7 +43,7 @@ def test_a_black_hole_is_left(client, proxy, monkeypatch, caplog, noticed_by):
     with running(worker):
         wait_for_state(client, job_id, "completed")
     assert client.get_job(job_id).attempt == 1
-    assert "a call got no answer" in caplog.text
+    assert "a call got no response" in caplog.text
 
 
 def test_a_waiting_call_is_left_alone_but_shows_in_readiness(
@@ -58,7 +58,7 @@ def test_a_waiting_call_is_left_alone_but_shows_in_readiness(
             conn.execute("lock table pgbaton.sleeper")
             wait_until(lambda: probes(worker) == [200, 503])
         wait_until(lambda: probes(worker) == [200, 200])
-    assert "no answer" not in caplog.text
+    assert "no response" not in caplog.text
 
 
 @pytest.mark.slow
@@ -138,12 +138,12 @@ def test_an_error_of_one_queue_spares_the_others(own_dsn, monkeypatch, caplog, o
             f"alter table pgbaton.span add constraint bad check (lo <> {bad} or state <> 'active')"
         )
         with running(worker):
-            wait_until(lambda: "skips the queue bad" in caplog.text)
+            wait_until(lambda: "is temporarily skipping queue bad" in caplog.text)
             wait_for_state(client, client.enqueue_job("good"), "completed")
             with outage(own_dsn):  # no claim may deadlock with the statement
                 conn.execute("alter table pgbaton.span drop constraint bad")
             wait_for_state(client, bad, "completed")
-    assert caplog.text.count("skips the queue") == 1
+    assert caplog.text.count("is temporarily skipping queue") == 1
 
 
 def test_a_burst_does_the_other_queues_before_it_raises(dsn, client):

@@ -165,7 +165,7 @@ def test_keys(client: Client) -> None:
     assert all_of_them.using(singleton_key="mine").job(1)["singleton_key"] == "mine"
     assert by_id.job(uuid)["singleton_key"] == str(uuid)
     assert "singleton_key" not in none.job(1)
-    with pytest.raises(BadArguments, match=r"the key of odd is 1\.5: make it a text"):
+    with pytest.raises(BadArguments, match=r"the key of odd is 1\.5: return a string"):
         odd.job(1)
     with pytest.raises(TypeError, match=r"made of \['m'\]"):
         task("mail", key=lambda m: m)(lambda n: None)
@@ -402,9 +402,9 @@ class Currency:
 def test_a_type_of_ones_own(client: Client, worker: Worker) -> None:
     codec = Codec()
     codec.add(Currency, lambda currency: currency.code, Currency.parse)
-    with pytest.raises(ValueError, match="Currency is known already"):
+    with pytest.raises(ValueError, match="Currency is already registered"):
         codec.add(Currency, str, Currency)
-    with pytest.raises(ValueError, match="Money is known already"):
+    with pytest.raises(ValueError, match="Money is already registered"):
         codec.add(Money, str, lambda text: Money(1))
 
     @task("mail", codec=codec)
@@ -435,7 +435,7 @@ def test_a_task_is_its_function() -> None:
 
 
 def test_no_job_outside_of_a_worker() -> None:
-    with pytest.raises(LookupError, match="only handlers of a worker have one"):
+    with pytest.raises(LookupError, match="call this from a worker's handler"):
         current_job()
 
 
@@ -465,7 +465,7 @@ def test_a_worker_refuses_what_it_cannot_run(worker: Worker) -> None:
         with pytest.raises(TypeError, match=why):
             worker.add(wrong)
     worker.add(send_letter, send_letter, app_tasks, send_letter.using(priority=1))
-    with pytest.raises(ValueError, match="queue mail has a handler for job type 'letter' already"):
+    with pytest.raises(ValueError, match="queue mail already has a handler for job type 'letter'"):
         worker.add(same_name)
     with pytest.raises(ValueError, match="module empty has no task"):
         worker.add(types.ModuleType("empty"))
@@ -510,7 +510,7 @@ def work() -> None: ...
 
 @pytest.mark.parametrize("function", [lambda *a: 0, lambda **a: 0, lambda a, /: 0])
 def test_an_argument_without_a_name_is_refused(function: Any) -> None:
-    with pytest.raises(TypeError, match="has no name that an argument could go by"):
+    with pytest.raises(TypeError, match="cannot be passed by name"):
         task("mail")(function)
 
 
@@ -572,7 +572,7 @@ def test_attributes_of_a_function_are_not_those_of_its_task() -> None:
 
 def test_rules_of_a_process_must_travel(worker: Worker) -> None:
     rules: Any = {ValueError: lambda error: None}
-    with pytest.raises(TypeError, match="rules of a process must be functions of a module"):
+    with pytest.raises(TypeError, match="rules must be module-level functions for a process handler"):
         worker.handler("mail", process=True, rules=rules)
 
 

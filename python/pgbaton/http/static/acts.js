@@ -3,7 +3,7 @@ import { button, clock, el, fromLocal, many, number, say } from "./dom.js";
 import { may, post } from "./gateway.js";
 import { confirmed, REASON, working } from "./asking.js";
 
-const RUN_AT = { name: "run_at", label: "Not before, your local time; empty: at once", type: "datetime-local", step: 1 };
+const RUN_AT = { name: "run_at", label: "Earliest start, in your local time (empty: now)", type: "datetime-local", step: 1 };
 const PRIORITY = { name: "priority", label: "A whole number; larger is claimed first", type: "number", step: 1, required: "" };
 const sendTime = (given) => ({ ...given, run_at: given.run_at && fromLocal(given.run_at) });
 
@@ -60,7 +60,7 @@ const ACTS = {
   },
   erase: {
     call: "delete_jobs", word: "Erase", title: "Erase this job?",
-    text: (job) => `Nothing of job ${job.job_id} is kept: no payload, no error, no result.`,
+    text: (job) => `Job ${job.job_id} is permanently erased, with its payload, error and result.`,
     said: () => "was erased",
   },
 };

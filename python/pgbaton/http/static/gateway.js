@@ -21,7 +21,7 @@ export async function ask(path, options = {}) {
 export async function askJson(path, options) {
   const answer = await ask(path, options);
   // A proxy between may answer in HTML.
-  const body = await answer.json().catch(() => ({ error: `the gateway answered ${answer.status}, and no JSON` }));
+  const body = await answer.json().catch(() => ({ error: `the gateway answered ${answer.status}, without JSON` }));
   if (!answer.ok || body.error) throw failure(body.hint ? `${body.error}. ${body.hint}` : body.error, answer.status >= 500);
   return body;
 }
@@ -35,7 +35,7 @@ export const post = (path, body = {}) => askJson(path, {
 function signIn() {
   const form = $("#login");
   if (form.hidden) {
-    setText($("#login-error"), token() ? "That token is not known here." : "");
+    setText($("#login-error"), token() ? "Unknown token." : "");
     form.hidden = false;
     $("#token").focus();
   }

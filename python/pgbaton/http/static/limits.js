@@ -23,14 +23,14 @@ const seconds = (name, column, label, policies) => ({
 });
 // As PUT /queue/limits calls them, the column of list_queue_limits, and the policies that know them (undefined: all).
 const FIELDS = [
-  count("maxRunning", "max_running", "Run at once, at most", undefined, 1000),
-  count("rateCount", "rate_count", "Start in an interval, at most", undefined, 1_000_000),
-  seconds("rateInterval", "rate_interval", "This interval, in seconds"),
-  count("rateBurst", "rate_burst", "Of these at once (empty: all of them)", undefined, 1_000_000),
-  count("keyLimit", "key_limit", "Of each key run at once, at most", ["singleton"], 1000),
-  count("keyRateCount", "key_rate_count", "Of each key start in an interval, at most", ["fifo", "singleton"], 100),
-  seconds("keyRateInterval", "key_rate_interval", "This interval of a key, in seconds", ["fifo", "singleton"]),
-  count("keyRateBurst", "key_rate_burst", "Of these of a key at once (empty: all of them)", ["fifo", "singleton"], 100),
+  count("maxRunning", "max_running", "Max running jobs", undefined, 1000),
+  count("rateCount", "rate_count", "Max starts per interval", undefined, 1_000_000),
+  seconds("rateInterval", "rate_interval", "Interval in seconds"),
+  count("rateBurst", "rate_burst", "Burst size (empty: all starts)", undefined, 1_000_000),
+  count("keyLimit", "key_limit", "Max running per key", ["singleton"], 1000),
+  count("keyRateCount", "key_rate_count", "Max starts per key and interval", ["fifo", "singleton"], 100),
+  seconds("keyRateInterval", "key_rate_interval", "Per-key interval (seconds)", ["fifo", "singleton"]),
+  count("keyRateBurst", "key_rate_burst", "Per-key burst (empty: all starts)", ["fifo", "singleton"], 100),
 ];
 const EXPLAINED = "Over all workers; empty is no limit. Running jobs can finish. Saving waits for claims in progress.";
 

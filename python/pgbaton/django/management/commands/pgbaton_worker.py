@@ -30,7 +30,7 @@ DURATIONS = {
     "lease": "duration of a lease; default the queue's",
     "poll_every": "polling interval",
     "call_timeout": "time limit for the worker's database calls",
-    "shutdown_timeout": "how long tasks may go on after a stop; default 30",
+    "shutdown_timeout": "how long tasks may keep running at shutdown; default 30",
 }
 SWITCHES = {
     "listen": "wake up on notifications",
@@ -57,7 +57,7 @@ def _worker_options(options: dict[str, Any]) -> dict[str, Any]:
 
 
 class Command(BaseCommand):
-    help = "Runs tasks until it is stopped: by SIGTERM or SIGINT, the second one at once."
+    help = "Runs tasks until SIGTERM or SIGINT; a second signal stops it immediately."
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("--backend", default="default", help="alias in the setting TASKS")
@@ -65,7 +65,7 @@ class Command(BaseCommand):
             "--queue", action="append", metavar="NAME", help="only this one; may be repeated"
         )
         parser.add_argument("--worker-id", help="its name; default host, process and a random part")
-        parser.add_argument("--listen-dsn", help="a direct connection to listen on, past a pooler")
+        parser.add_argument("--listen-dsn", help="a direct connection to listen on, bypassing a pooler")
         parser.add_argument("--tag", action="append", dest="tags", help="only jobs with this tag")
         for name, text in NUMBERS.items():
             parser.add_argument(_flag(name), type=int, metavar="N", help=text)
@@ -78,7 +78,7 @@ class Command(BaseCommand):
         parser.add_argument(
             "--burst",
             action="store_true",
-            help="end as soon as nothing can be claimed; exit code 1 if a task failed",
+            help="exit as soon as nothing can be claimed; exit code 1 if a task failed",
         )
         parser.add_argument(
             "--health", metavar="HOST:PORT", help="answer GET /healthz and /readyz there"
