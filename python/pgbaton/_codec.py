@@ -18,7 +18,7 @@ Encode: TypeAlias = Callable[[Any], Json]
 
 
 class CodecError(ValueError):
-    """An encoder or decoder of yours failed: the call was not sent, or the attempt failed."""
+    """Your encoder or decoder failed: the call was not sent, or the attempt failed."""
 
 
 CodecError.__module__ = "pgbaton"  # as it is imported, since errors of jobs name it
@@ -27,25 +27,25 @@ CodecError.__module__ = "pgbaton"  # as it is imported, since errors of jobs nam
 class Codec:
     """Turns arguments and results of tasks into JSON and back, by their annotations.
 
-    It knows what JSON knows, dataclasses, pydantic models, `TypedDict`, `NamedTuple`, UUID, date,
+    It supports JSON's types, dataclasses, pydantic models, `TypedDict`, `NamedTuple`, UUID, date,
     time, datetime, timedelta, Decimal, bytes, enums, sets, tuples, `Literal` and unions that JSON
-    can tell apart. Nothing is guessed: the text "17" is no int. `add` teaches it other types; for
-    another way altogether override `encode` and `decode`.
+    can tell apart. Nothing is guessed: the string "17" is not an int. `add` registers other types;
+    for a different scheme, override `encode` and `decode`.
     """
 
     def __init__(self) -> None:
         self._own: dict[type, tuple[Callable[[Any], Json], Callable[[Json], Any]]] = {}
 
     def add(self, kind: type[T], encode: Callable[[T], Json], decode: Callable[[Json], T]) -> None:
-        """Teaches it a type of yours.
+        """Registers a custom type.
 
         Args:
             kind (type): the type; values of its subclasses are encoded in the same way.
-            encode (Callable): makes a JSON value of one.
-            decode (Callable): makes one of such a JSON value; raises ValueError if it cannot.
+            encode (Callable): converts an instance to a JSON value.
+            decode (Callable): converts such a JSON value back; raises ValueError if it cannot.
 
         Raises:
-            ValueError: it knows the type already.
+            ValueError: the type is already registered.
         """
         import msgspec
 
@@ -56,13 +56,13 @@ class Codec:
         self._own[kind] = encode, decode
 
     def check(self, hint: Any) -> None:
-        """Refuses an annotation that it could not decode.
+        """Rejects an annotation that the codec cannot decode.
 
         Args:
             hint (type): an annotation.
 
         Raises:
-            TypeError: it is none, or a union that JSON cannot tell apart.
+            TypeError: it is not a supported annotation, or is a union that JSON cannot tell apart.
         """
         import msgspec
 
@@ -74,27 +74,27 @@ class Codec:
             _pydantic.adapter(hint)
 
     def encode(self, value: Any) -> Json:
-        """What `json.dumps` takes.
+        """Converts a value to one that `json.dumps` accepts.
 
         Args:
-            value: a value of a type that it knows.
+            value: a value of a supported type.
 
         Raises:
-            TypeError: it does not know the type.
+            TypeError: the type is not supported.
         """
         import msgspec
 
         return msgspec.to_builtins(value, enc_hook=self._encode_other)
 
     def decode(self, value: Json, hint: Any) -> Any:
-        """A value of the annotated type.
+        """Converts a JSON value to the annotated type.
 
         Args:
-            value (Json): what `json.loads` gave.
-            hint (type): the annotation; Any is whatever there is.
+            value (Json): as returned by `json.loads`.
+            hint (type): the annotation; Any accepts every value.
 
         Raises:
-            ValueError: it is no such value; the message says where.
+            ValueError: the value does not match the annotation; the message says where.
         """
         import msgspec
 

@@ -356,7 +356,9 @@ class Server:
     def _require_home_in_reach(self) -> None:
         if self._run_quietly(["test", "-w", str(self.home)]).returncode != 0:
             who = self._account.name if self._account else "this user"
-            raise ServerError(f"{who} cannot reach {self.home}: set PGBATON_DATA to another directory")
+            raise ServerError(
+                f"{who} cannot reach {self.home}: set PGBATON_DATA to another directory"
+            )
 
     def _launch(self) -> None:
         _clear_up_after_crash(self.data)

@@ -74,15 +74,15 @@ class InvalidState(PgbatonError, code="PB003"):
 
 
 class LeaseLost(PgbatonError, code="PB004"):
-    """The job was given to somebody else, or it holds a key and the call has no lease_token."""
+    """Another worker holds the job, or it holds a key and the call has no lease_token."""
 
 
 class KeyRequired(PgbatonError, code="PB005"):
-    """A FIFO queue takes no job without a singleton_key."""
+    """A FIFO queue requires a singleton_key for every job."""
 
 
 class DuplicateJob(PgbatonError, code="PB006"):
-    """The queue knows the dedup_id, or its policy allows no further job of the key."""
+    """The dedup_id already exists in the queue, or its policy allows no further job of the key."""
 
 
 class QueueExists(PgbatonError, code="PB007"):
@@ -98,7 +98,7 @@ class NotPermitted(PgbatonError, code="PB009"):
 
 
 class TooManyLanes(PgbatonError, code="PB010"):
-    """The queue has as many combinations of priority, job_type and tags as it may have."""
+    """The queue has reached its limit of combinations of priority, job_type and tags."""
 
 
 class PayloadTooLarge(PgbatonError, code="PB011"):
@@ -110,7 +110,7 @@ class KeyBlocked(PgbatonError, code="PB012"):
 
 
 class RunExists(PgbatonError, code="PB013"):
-    """The run_id stands for other data, or for the same in other partitions."""
+    """The run_id was used for other data, or for the same data partitioned differently."""
 
 
 _BY_SQLSTATE: dict[str, type[PgbatonError]] = {
@@ -119,7 +119,7 @@ _BY_SQLSTATE: dict[str, type[PgbatonError]] = {
 
 
 def class_of(sqlstate: str) -> type[psycopg.Error]:
-    """What is raised for a SQLSTATE."""
+    """The exception class for a SQLSTATE."""
     if ours := _BY_SQLSTATE.get(sqlstate):
         return ours
     try:
@@ -135,10 +135,10 @@ NO_RIGHTS = (
 
 
 def typed(error: psycopg.Error) -> psycopg.Error:
-    """The same error as our class, should psycopg have raised another one for the SQLSTATE.
+    """The error as pgbaton's class, if psycopg raised another one for the SQLSTATE.
 
-    Its table is shared by the process: the last one who registered a code has it. An error of
-    PostgreSQL about missing rights has no hint: a note of it says what helps.
+    psycopg's table is process-wide, and the last class registered for a code wins. PostgreSQL's
+    error for missing privileges has no hint, so a note on it says what helps.
     """
     if error.sqlstate == "42501" and NO_RIGHTS not in getattr(error, "__notes__", ()):
         error.add_note(NO_RIGHTS)

@@ -93,7 +93,7 @@ def install(target: psycopg.Connection[Any] | str, *, replace: bool = False) -> 
 
 
 def upgrade(target: psycopg.Connection[Any] | str) -> Outcome:
-    """Brings any earlier build to this one; jobs, grants and views stay, and workers may go on.
+    """Upgrades any earlier build; jobs, grants and views stay, and workers can keep running.
 
     The upgrade is one transaction, so a connection must not be inside one. Afterwards, also when
     there was nothing to upgrade, missing roles are set up and obsolete internal functions dropped.

@@ -1,7 +1,7 @@
 """Metrics for Prometheus, read from the database by the functions of role pgbaton_monitor.
 
 docs/metrics.md lists them. Counters are those of `Client.job_totals`: the database keeps them, so
-they go on where they were when an exporter starts again, and several exporters say the same.
+they survive an exporter's restart, and several exporters report the same values.
 """
 
 from __future__ import annotations
@@ -63,9 +63,9 @@ class Collector(BaseCollector):
 
     Args:
         client (Client): of a role that is a member of pgbaton_monitor.
-        keys (int): also the so many longest lines of FIFO keys by name; default 0. Reading them
-            costs one row for each key with jobs.
-        max_age (float): seconds for which a count of ended jobs is good; default 60.
+        keys (int): also export this many FIFO keys with the largest backlogs, by name; default 0.
+            Reading them costs one row for each key with jobs.
+        max_age (float): seconds for which the counts of finished jobs are cached; default 60.
     """
 
     def __init__(self, client: Client, keys: int = 0, max_age: float = 60) -> None:
@@ -74,11 +74,11 @@ class Collector(BaseCollector):
         self._max_age = timedelta(seconds=max_age)
 
     def describe(self) -> Iterable[Metric]:
-        """Nothing: registering reads nothing from the database."""
+        """Returns nothing, so that registering reads nothing from the database."""
         return []
 
     def collect(self) -> Iterator[Metric]:
-        """All metrics, or only pgbaton_up 0 when the database cannot be asked."""
+        """All metrics, or only pgbaton_up 0 when the database cannot be queried."""
         up = GaugeMetricFamily("pgbaton_up", "Whether the database could be queried.")
         try:
             reading = self.read()
@@ -91,13 +91,13 @@ class Collector(BaseCollector):
         yield from families(reading)
 
     def read(self) -> Reading:
-        """Asks the database.
+        """Queries the database.
 
         Returns:
-            Reading: what it said.
+            Reading: the values read.
 
         Raises:
-            psycopg.Error: it cannot be asked, or the role may not monitor.
+            psycopg.Error: the database cannot be queried, or the role may not monitor.
         """
         client = self._client
         keys = client.fifo_stats() if self._keys else []
@@ -135,9 +135,7 @@ def families(reading: Reading) -> Iterator[Metric]:
 
 
 def queue_gauges(live: list[LiveStat]) -> Iterator[Metric]:
-    jobs = GaugeMetricFamily(
-        "pgbaton_jobs", "Live jobs by state.", labels=["queue", "state"]
-    )
+    jobs = GaugeMetricFamily("pgbaton_jobs", "Live jobs by state.", labels=["queue", "state"])
     paused = GaugeMetricFamily(
         "pgbaton_queue_paused", "Whether the queue is paused.", labels=["queue"]
     )
@@ -174,7 +172,9 @@ def counters(totals: list[JobTotal]) -> Iterator[Metric]:
         labels=["queue"],
     )
     counted = GaugeMetricFamily(
-        "pgbaton_counted_timestamp_seconds", "When the counters were last updated.", labels=["queue"]
+        "pgbaton_counted_timestamp_seconds",
+        "When the counters were last updated.",
+        labels=["queue"],
     )
     for row in totals:
         if row.counted_at is None:
@@ -288,7 +288,9 @@ def top_keys(keys: list[FifoStat]) -> Iterator[Metric]:
         "pgbaton_key_jobs", "Live jobs of the keys with the largest backlogs.", labels=labels
     )
     blocked = GaugeMetricFamily(
-        "pgbaton_key_blocked_seconds", "How long each of these keys has been blocked.", labels=labels
+        "pgbaton_key_blocked_seconds",
+        "How long each of these keys has been blocked.",
+        labels=labels,
     )
     for key in keys:
         depth.add_metric([key.queue, key.singleton_key], key.queue_depth)

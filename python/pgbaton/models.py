@@ -61,7 +61,7 @@ __all__ = [
 
 
 class QueuePolicy(StrEnum):
-    """What jobs of a queue that share a singleton_key may do side by side."""
+    """A queue's concurrency policy for jobs that share a singleton_key."""
 
     STANDARD = "standard"
     SHORT = "short"
@@ -110,7 +110,7 @@ class QueueInfo:
     lease: timedelta
     retention: timedelta
     dead_letter_retention: timedelta | None
-    """None is for ever."""
+    """None is forever."""
     max_lanes: int
     description: str | None
     is_paused: bool
@@ -124,7 +124,7 @@ class QueueLimits:
     queue: str
     max_running: int | None
     running: int | None
-    """Jobs that are with workers now; None without max_running."""
+    """Jobs that workers hold now; None without max_running."""
     key_limit: int | None
     rate_count: int | None
     rate_interval: timedelta | None
@@ -144,12 +144,12 @@ class EnqueueOutcome:
     """What `enqueue_jobs` did with one job."""
 
     ordinal: int
-    """Place in the input, from 1."""
+    """Position in the input, from 1."""
     job_id: int | None
     """The new job, or the earlier one when it is a duplicate; None when it was rejected."""
     outcome: str
-    """`enqueued`, `duplicate`, `replaced` (it has the place of an earlier job), `behind` (an
-    earlier one was claimed and has not ended), or `rejected: ` and why."""
+    """`enqueued`, `duplicate`, `replaced` (it took the position of an earlier job), `behind` (an
+    earlier one was claimed and has not finished), or `rejected: ` and why."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,7 +182,7 @@ class ClaimedJob:
     lease_until: datetime
     lease_token: int
     headers: dict[str, str] | None
-    """Texts that came along with it; None: none."""
+    """The job's headers; None if it has none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,7 +190,7 @@ class Verdict:
     """What a batch call did with one job."""
 
     ordinal: int
-    """Place in the input, from 1."""
+    """Position in the input, from 1."""
     job_id: int
     verdict: str
     """`ok`, `lease_lost`, `cancel_requested`, `paused`, `invalid_state` or `not_found`."""
@@ -256,12 +256,12 @@ class Exchange:
 
 @dataclass(frozen=True, slots=True)
 class Sleep:
-    """How a worker sleeps until there is work for it."""
+    """How an idle worker waits for work."""
 
     channel: str
-    """What it listens on; always the same for the same worker_id."""
+    """The channel to listen on; always the same for the same worker_id."""
     wait: timedelta
-    """How long at most; 0 when there is work now."""
+    """The longest wait; 0 when there is work now."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -271,7 +271,7 @@ class CancelOutcome:
     cancelled_job_ids: list[int]
     """Cancelled, or running and asked to stop."""
     unknown_job_ids: list[int]
-    """Not there, failed, or ended before."""
+    """Unknown, failed, or already finished."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -286,16 +286,16 @@ class DeadJob:
     payload: Any
     attempts: int
     error_message: str | None
-    """The last one."""
+    """The last error."""
     created_at: datetime
     failed_at: datetime
     holds_key: bool
-    """Whether it holds up its key."""
+    """Whether it blocks its key."""
 
 
 @dataclass(frozen=True, slots=True)
 class KvEntry:
-    """A payload that was stored under a key path when its job failed for good."""
+    """A payload that was stored under a key path when its job failed permanently."""
 
     key: list[str]
     value: Any
@@ -304,7 +304,7 @@ class KvEntry:
 
 @dataclass(frozen=True, slots=True)
 class ScheduleInfo:
-    """A schedule: what it enqueues, when it does so next and what it did last."""
+    """A schedule: what it enqueues, its next run and its last run."""
 
     name: str
     queue: str
@@ -327,7 +327,7 @@ class ScheduleInfo:
 
 @dataclass(frozen=True, slots=True)
 class PausedKeyInfo:
-    """A key of which no job is handed out."""
+    """A paused key: none of its jobs is claimed."""
 
     queue: str
     singleton_key: str
@@ -336,7 +336,7 @@ class PausedKeyInfo:
 
 @dataclass(frozen=True, slots=True)
 class AuditEntry:
-    """What somebody did."""
+    """An entry of the audit log."""
 
     id: int
     at: datetime
@@ -362,21 +362,21 @@ class BlockedKey:
     attempts: int
     last_error: str | None
     waiting_count: int
-    """Jobs that stand behind it."""
+    """Jobs waiting behind it."""
     next_run_at: datetime | None
-    """None: it does not run again by itself."""
+    """None if no automatic retry is scheduled."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlockedJob:
-    """A job that waits for one that failed, or that ended without having completed."""
+    """A job whose dependency failed, or finished without completing."""
 
     queue: str
     job_id: int
     waits_for: int
     waits_for_queue: str | None
     state: JobState | None
-    """Of the job that it waits for; None: that one is gone, or its queue is not yours."""
+    """The dependency's state; None if it was deleted or the role may not see its queue."""
     resolution: str | None
     last_error: str | None
     blocked_since: datetime
@@ -389,11 +389,11 @@ class JobDependency:
     job_id: int
     waits_for: int
     queue: str | None
-    """Of the other job than the one that was asked about, as are state and resolution."""
+    """The queue of the related job, to which state and resolution also refer."""
     state: JobState | None
     resolution: str | None
     on_failed: str | None
-    """None: it waits no more."""
+    """None if it no longer waits."""
     is_settled: bool
     """It does not wait for that job any more."""
 
@@ -415,7 +415,7 @@ class JobOutcome:
 
 @dataclass(frozen=True, slots=True)
 class JobInfo:
-    """All that is known of one job, live or final."""
+    """The details of one job, live or finished."""
 
     id: int
     queue: str
@@ -454,7 +454,7 @@ class JobInfo:
     resolution: str | None
     """How an operator ended it: for example `skipped` or `deleted`."""
     headers: dict[str, str] | None
-    """Texts that came along with it; None: none."""
+    """The job's headers; None if it has none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -470,7 +470,7 @@ class JobAttempt:
     worker_id: str | None
     error_message: str | None
     error_stack: str | None
-    """Where it failed, if the worker said so."""
+    """The stack trace, if the worker sent one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -494,7 +494,7 @@ class ListedJob:
     claimed_at: datetime | None
     started_at: datetime | None
     ended_at: datetime | None
-    """When it ended or failed."""
+    """When it finished or failed."""
     worker_id: str | None
     error_message: str | None
     holds_key: bool
@@ -572,7 +572,7 @@ class FoundJobs:
     job_ids: list[int]
     """May be fewer than asked for, even none, although there are more."""
     next_after: str | None
-    """Where to go on; None: that was all."""
+    """The cursor for the next call; None if there are no more jobs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -580,16 +580,16 @@ class JobActions:
     """What one call of `act_on_jobs` did."""
 
     done: int
-    """With how many jobs; with dry_run: it would."""
+    """The number of jobs affected, or with dry_run the number that would be."""
     passed_over: int
-    """Somebody else changed them meanwhile, or the policy of their queue leaves no place."""
+    """Jobs that were changed concurrently, or that their queue's policy refused."""
     next_after: str | None
-    """Where to go on; None: that was all."""
+    """The cursor for the next call; None if there are no more jobs."""
 
 
 @dataclass(frozen=True, slots=True)
 class JobStats:
-    """Counts of the jobs, live and final, that carry all of the tags."""
+    """Counts of the jobs, live and finished, that carry all of the tags."""
 
     tags: list[str]
     total_jobs: int
@@ -605,7 +605,7 @@ class JobStats:
 
 @dataclass(frozen=True, slots=True)
 class QueueStat:
-    """Jobs of a queue by what they are doing."""
+    """Jobs of a queue, counted by state."""
 
     queue: str
     pending: int
@@ -623,12 +623,12 @@ class QueueStat:
     total: int
     """All live jobs."""
     oldest_ready_age: timedelta | None
-    """Age of the job that is next; None if there is none."""
+    """Age of the next claimable job; None if there is none."""
 
 
 @dataclass(frozen=True, slots=True)
 class LiveStat:
-    """Live jobs of a queue by what they are doing."""
+    """Live jobs of a queue, counted by state."""
 
     queue: str
     policy: QueuePolicy
@@ -640,30 +640,30 @@ class LiveStat:
     waiting: int
     """Behind another job of the key."""
     processing: int
-    """With a worker."""
+    """Held by a worker."""
     retrying: int
     """Between two attempts."""
     recovered: int
-    """Taken back from a worker that was gone, to run again."""
+    """Recovered from a lost worker, to run again."""
     dlq: int
     """Failed."""
     oldest_ready_age: timedelta | None
-    """Age of the job that is next; None if there is none."""
+    """Age of the next claimable job; None if there is none."""
     blocked_keys: int
-    """Keys of a FIFO queue that a job holds which has failed or waits to be retried."""
+    """Keys of a FIFO queue held by a job that has failed or waits for a retry."""
     longest_block: timedelta | None
     """Since the last attempt of such a job; None if there is none."""
     max_retry_count: int
-    """Most retries of such a job."""
+    """The highest retry count of such a job."""
 
 
 @dataclass(frozen=True, slots=True)
 class JobTotal:
-    """What a queue did so far; no number of it ever goes down."""
+    """A queue's cumulative totals; they never decrease."""
 
     queue: str
     counted_at: datetime | None
-    """When; None if it could not be counted yet."""
+    """When they were counted; None if that was not possible yet."""
     enqueued: int
     completed: int
     failed: int
@@ -673,26 +673,26 @@ class JobTotal:
     unknown_stopped: int
     failed_attempts: int
     bounds: list[float]
-    """Upper bounds of the classes of the histograms, in seconds; the last class has none."""
+    """Upper bounds of the histogram buckets, in seconds; the last bucket has none."""
     run_jobs: list[int]
-    """Ended jobs of each class by the time from their last claim to their end."""
+    """Finished jobs in each bucket, by the time from their last claim to their end."""
     run_seconds: float
     """Sum of those times."""
     blocked_jobs: list[int]
     """Jobs of FIFO queues that failed at least once, by the time from their first failure until
-    they let their key go."""
+    they released their key."""
     blocked_seconds: float
     lease_losses: int
-    """Jobs that were taken back after the end of their lease; up to date, whatever counted_at."""
+    """Jobs recovered after their lease expired; current, regardless of counted_at."""
     wait_jobs: list[int] = field(default_factory=list)
-    """Ended jobs of each class by the time from when they were enqueued, or were due if that was
-    later, to their last claim."""
+    """Finished jobs in each bucket, by the time from when they were enqueued, or were due if that
+    was later, to their last claim."""
     wait_seconds: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)
 class WorkerInfo:
-    """A worker; what its heartbeats say is None if it sends none."""
+    """A worker; the fields that come from heartbeats are None if it sends none."""
 
     worker_id: str
     capacity: int | None
@@ -701,7 +701,7 @@ class WorkerInfo:
     heartbeat_at: datetime | None
     running_jobs: int
     asleep_at: datetime | None
-    """Since when it waits to be notified; None: it does not."""
+    """When it registered for notifications; None if it is not waiting for one."""
     silent_for: timedelta | None
     """Time since its last heartbeat, by the clock of the server."""
 
@@ -719,7 +719,7 @@ class FifoStat:
     current_state: JobState | None
     current_retry_count: int
     blocked_duration: timedelta | None
-    """For how long it has held up the others; None: it does not."""
+    """How long it has blocked the others; None if it does not."""
     is_paused: bool
 
 
@@ -738,8 +738,8 @@ class HealthCheck:
 class UnreadableJson:
     """Stands for a payload or result that Python cannot read: it is stored, but json.loads fails.
 
-    The database refuses such JSON; this one came before that rule, or another way. A worker and a
-    stream fail its job, and its job only.
+    The database refuses such JSON; this value predates that rule, or was stored another way. A
+    worker and a stream fail its job, and its job only.
     """
 
     text: str
@@ -805,7 +805,7 @@ def _reader(kind: type[Any], columns: tuple[str, ...]) -> Callable[[tuple[Any, .
 
 
 def elapsed(since: datetime, until: datetime) -> timedelta:
-    """Time between two instants. They are in the time zone of the session, and of two in one zone
+    """Time between two timestamps. They are in the time zone of the session, and of two in one zone
     Python subtracts what the clocks show: an hour too much or too little across a change of clocks.
     """
     return until.astimezone(UTC) - since.astimezone(UTC)

@@ -75,7 +75,7 @@ class JobHandle(Generic[R]):
         """Waits for the job to finish. Commit the transaction that submitted it first.
 
         Args:
-            client (Client | AsyncClient): of a producer. Await the answer of an AsyncClient.
+            client (Client | AsyncClient): of a producer. Await the result of an AsyncClient.
             max_wait (timedelta): up to a day; default 30 seconds.
 
         Returns:

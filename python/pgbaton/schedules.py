@@ -30,8 +30,8 @@ class Schedule:
     """When a periodic task runs, and with which arguments.
 
     Args:
-        when (str | timedelta): a cron expression, `@daily` or one of its relatives, or an
-            interval of at least a second.
+        when (str | timedelta): a cron expression, a shorthand such as `@daily`, or an interval of
+            at least a second.
         time_zone (str): of the cron expression; default UTC.
         arguments (Mapping[str, Any]): of the task, by name; default none.
         missed_runs (str): for times at which no worker ran: coalesce (one job), skip (none) or
@@ -62,7 +62,7 @@ Schedules: TypeAlias = str | timedelta | Schedule | Sequence[Schedule] | None
 
 
 def scheduled_at(job: ClaimedJob | JobInfo | None = None) -> datetime | None:
-    """The time of its schedule that a job stands for, however late or often it runs.
+    """The scheduled time of a job, however late or often it runs.
 
     Args:
         job (ClaimedJob | JobInfo): default the job that is running.

@@ -46,21 +46,21 @@ KEYS = (str, int, UUID)
 
 
 class BadArguments(ValueError):
-    """Arguments that a task does not take: refused when it is enqueued, else the job fails."""
+    """Invalid arguments for a task: raised on enqueue, or fails the job when it runs."""
 
 
 class Task(Generic[P, R]):
-    """A function whose calls can be enqueued: what `task` makes.
+    """A function whose calls can be enqueued: the result of `task`.
 
-    Called, it is the function. Its arguments travel by name, so a job that was enqueued before a
-    deploy fits the function after it as long as new arguments have defaults.
+    Calling it calls the function. Its arguments are stored by name, so a job that was enqueued
+    before a deploy fits the function after it as long as new arguments have defaults.
 
     Attributes:
-        queue (str): where its jobs go.
+        queue (str): the queue for its jobs.
         name (str): the job type of its jobs.
         aliases (tuple[str, ...]): job types of earlier names, which a worker takes too.
         function (Callable): the function.
-        options (JobOptions): what its jobs are enqueued with.
+        options (JobOptions): the options of its jobs.
     """
 
     def __init__(
@@ -131,16 +131,17 @@ class Task(Generic[P, R]):
 
         Args:
             to (Client | AsyncClient | psycopg.Connection | psycopg.AsyncConnection): with your
-                connection or session, the job is part of its transaction; with a client, it is
-                like every other call of that client. Await the answer of an asynchronous one.
-            *args: of the function.
-            **kwargs: of the function.
+                connection or session, the job is part of its transaction; with a client, it is like
+                every other call of that client. Await the result of an asynchronous one.
+            *args: the function's positional arguments.
+            **kwargs: the function's keyword arguments.
 
         Returns:
             int: the job's id.
 
         Raises:
-            BadArguments: an argument is no value of its annotated type, or JSON cannot say it.
+            BadArguments: an argument does not match its annotation, or cannot be represented in
+                JSON.
             TypeError: an argument is missing or unknown, or `to` is something else.
             UnknownQueue, KeyRequired, DuplicateJob, TooManyLanes, PayloadTooLarge: as enqueue_job.
         """
@@ -172,8 +173,8 @@ class Task(Generic[P, R]):
 
         Args:
             to (Client | AsyncClient | psycopg.Connection | psycopg.AsyncConnection): as enqueue.
-            *args: of the function.
-            **kwargs: of the function.
+            *args: the function's positional arguments.
+            **kwargs: the function's keyword arguments.
 
         Returns:
             JobHandle: with the token of `with_result_token`, by default a random one.
@@ -203,7 +204,7 @@ class Task(Generic[P, R]):
             token (str): a secret of at least 16 characters.
 
         Returns:
-            Task: another one; this one stays as it is.
+            Task: a copy; this task is unchanged.
 
         Raises:
             ValueError: the token is too short.
@@ -236,10 +237,10 @@ class Task(Generic[P, R]):
         """The same task with other options, for example `send.using(delay=HOUR).enqueue(...)`.
 
         Args:
-            **options (JobOptions): as enqueue_job has them; they come before those of the task.
+            **options (JobOptions): as for enqueue_job; they override those of the task.
 
         Returns:
-            Task: another one; this one stays as it is.
+            Task: a copy; this task is unchanged.
         """
         check_options(options)
         other = copy_of(self)
@@ -250,8 +251,8 @@ class Task(Generic[P, R]):
         """What `enqueue` would add, for `client.enqueue_jobs(task.queue, [task.job(...), ...])`.
 
         Args:
-            *args: of the function.
-            **kwargs: of the function.
+            *args: the function's positional arguments.
+            **kwargs: the function's keyword arguments.
 
         Returns:
             NewJob: job type, payload and options.
@@ -301,18 +302,18 @@ class Task(Generic[P, R]):
         return self._result(await function(**self.arguments(job.payload, job.headers)))
 
     def arguments(self, payload: Json, headers: Mapping[str, str] | None = None) -> dict[str, Any]:
-        """The arguments that a payload stands for.
+        """Decodes a payload into the function's arguments.
 
         Args:
             payload (Json): of a job.
             headers (Mapping[str, str]): of that job, for time zones and unset fields; default none.
 
         Returns:
-            dict[str, Any]: by name; those that are left out have defaults.
+            dict[str, Any]: keyed by name; those that are left out have defaults.
 
         Raises:
-            BadArguments: it is no object, lacks one, has one that the function does not take, or
-                one is no value of its annotated type.
+            BadArguments: the payload is not an object, or an argument is missing, unknown or does
+                not match its annotation.
         """
         if not isinstance(payload, dict):
             raise BadArguments(f"{self.name} takes an object of arguments, not {payload!r:.200}")
@@ -331,7 +332,7 @@ class Task(Generic[P, R]):
         }
 
     def check(self) -> None:
-        """Refuses what would only fail with the first job; a worker does it when it is told.
+        """Raises errors that would otherwise appear with the first job; `Worker.add` calls it.
 
         Raises:
             TypeError: an annotation cannot be resolved or decoded, or a process cannot import it.
@@ -403,33 +404,34 @@ def task(
 ) -> Callable[[Callable[P, R]], Task[P, R]]:
     """Decorates a function so that its calls can be enqueued, and a worker can run them.
 
-    This starts nothing and asks no database: `enqueue` is given a connection, and a worker is
-    told with `Worker.add`.
+    This starts nothing and needs no database: pass a connection to `enqueue`, and register the task
+    with `Worker.add`.
 
     Args:
-        queue (str): where its jobs go.
+        queue (str): the queue for its jobs.
         name (str): the job type of its jobs; default the function's name, without its module.
             It is stored with the jobs: give it when you rename the function.
-        key (Callable): makes the singleton_key of a job of those arguments that it names, for
+        key (Callable): computes a job's singleton_key from the task arguments that it names, for
             example `lambda order_id: f"order {order_id}"`; default none.
-        task_dedup_id (Callable): makes a dedup id in the same way. Unlike `dedup_id`, which all
+        task_dedup_id (Callable): computes a dedup id in the same way. Unlike `dedup_id`, which all
             tasks of a queue share, it is scoped to this task. Default none.
         schedule (str | timedelta | Schedule | list[Schedule]): when workers that have the task
             enqueue it; default never.
         aliases (Iterable[str]): earlier names; a worker takes their jobs too. Default none.
         rules (Mapping): what exceptions of the function mean, by type; as for Worker.handler.
         process (bool): run it in another process; as for Worker.handler. Default false.
-        timeout (timedelta): how long it may run; default for ever.
+        timeout (timedelta): how long it may run; default unlimited.
         memory_limit (int): bytes of address space of its process; default unlimited.
-        codec (Codec): how its arguments become JSON; default one that knows the usual types.
-        **options (JobOptions): of its jobs, as enqueue_job has them.
+        codec (Codec): how its arguments become JSON; default one that supports the usual types.
+        **options (JobOptions): of its jobs, as for enqueue_job.
 
     Returns:
-        Callable: the decorator, which makes a Task.
+        Callable: the decorator, which returns a Task.
 
     Raises:
-        TypeError: the function takes arguments without a name, or the key others than it does,
-            or it is a task already; an option is unknown, or anything is of a wrong type.
+        TypeError: the function has arguments that cannot be passed by name or is already a task,
+            the key names arguments that it lacks, an option is unknown, or a value has the wrong
+            type.
     """
     word(queue)
     text(name)
@@ -447,7 +449,9 @@ def task(
     for option, make in (("key", key), ("task_dedup_id", task_dedup_id)):
         if make is not None:
             with argument(option):
-                check_function(make, "a function of the task's arguments, such as lambda order_id: order_id")
+                check_function(
+                    make, "a function of the task's arguments, such as lambda order_id: order_id"
+                )
 
     def declare(function: Callable[P, R]) -> Task[P, R]:
         check_function(function, "one with a name" if name is None else "one")

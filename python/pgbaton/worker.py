@@ -1,4 +1,4 @@
-"""A worker: calls a function of yours for each job."""
+"""The worker: calls a handler function for each job."""
 
 from __future__ import annotations
 
@@ -86,28 +86,28 @@ class Worker:
             Default: the queue's.
         listen (bool): be woken by notifications; default true. Behind a transaction pooler it
             polls, unless it has a listen_dsn.
-        listen_dsn (str): a direct way to the server, to listen there; default dsn.
-        poll_every (timedelta): how often to look for work without being woken; default 30
-            seconds, 1 second when it does not listen.
-        shutdown_timeout (timedelta): how long handlers may go on after a stop; default 30
+        listen_dsn (str): a direct connection to the server, for listening; default dsn.
+        poll_every (timedelta): how often to poll without a notification; default 30 seconds, 1
+            second when it does not listen.
+        shutdown_timeout (timedelta): how long handlers may keep running after a stop; default 30
             seconds.
         maintenance (bool): call run_maintenance every minute; default true.
-        call_timeout (timedelta): how long a call may take before it is given up and repeated,
-            unless the dsn, role or database has a statement_timeout; default 5 minutes.
+        call_timeout (timedelta): how long a call may take before it is aborted and retried, unless
+            the dsn, role or database has a statement_timeout; default 5 minutes.
         keep_stacks (bool): keep the traceback of a handler that failed, up to 8,000 characters,
             for job_attempts; default true.
-        create_queues (bool): make queues of handlers that are not there, as create_queue does
-            without further settings; needs the rights of an operator. Default false: it waits
-            until somebody creates them, and works for the others.
-        encode (Callable): makes JSON of what handlers return, for example Codec().encode; what
-            fails is a CodecError of the attempt. Default: results are JSON already.
-        decode (Callable[[RunningJob], Any]): makes of a job what its handler finds as
-            `job.payload`; hooks find the payload as it is stored. What it raises fails the attempt
-            as a CodecError; Fail, Retry and Snooze mean what they mean in a handler. For handlers
-            of a process both have to be functions of a module. Default: as it is stored.
+        create_queues (bool): create the handlers' missing queues, as create_queue does without
+            further settings; needs the rights of an operator. Default false: it waits until they
+            are created, and serves the other queues meanwhile.
+        encode (Callable): converts handlers' results to JSON, for example Codec().encode; a failure
+            fails the attempt with a CodecError. Default: results are JSON already.
+        decode (Callable[[RunningJob], Any]): takes a job and returns what its handler sees as
+            `job.payload`; hooks see the stored payload. An exception fails the attempt as a
+            CodecError; Fail, Retry and Snooze mean what they mean in a handler. For process
+            handlers, both must be module-level functions. Default: as it is stored.
         key_batch_size (int): consecutive jobs of a FIFO key to claim at once. They run in order
             and take one unit of capacity. Default 1.
-        max_jobs (int): after claiming so many jobs, finish them and end the run with
+        max_jobs (int): after claiming this many jobs, finish them and end the run with
             `needs_restart` set; default unlimited.
         max_memory (int): the same when the process has more bytes of resident memory after a job
             (Linux); a handler's process above it is replaced. Default unlimited.
@@ -203,7 +203,7 @@ class Worker:
 
     @property
     def needs_restart(self) -> bool:
-        """Whether the last run ended because of max_jobs or max_memory, and was no burst."""
+        """Whether the last run ended because of max_jobs or max_memory, and was not a burst."""
         return self._needs_restart
 
     def handler(
@@ -223,19 +223,19 @@ class Worker:
         process of its own.
 
         Args:
-            queue (str): where from.
-            job_type (str): only these; default those that no other handler takes.
+            queue (str): the queue to handle.
+            job_type (str): only jobs of this type; default those that no other handler takes.
             process (bool): run it in another process, which may crash or be killed alone. The
-                function must be one of a module, not a local one. Default false.
-            timeout (timedelta): how long it may run; default for ever. Then it is interrupted;
-                a thread cannot be: its lease is not extended any more.
+                function must be module-level, not local. Default false.
+            timeout (timedelta): how long it may run; default unlimited. Then it is interrupted; a
+                thread cannot be: its lease is not extended any more.
             memory_limit (int): bytes of address space of its process; default unlimited.
             rules (Mapping): what exceptions mean, by type: a Fail, Retry or Snooze, or a function
-                that makes one of the exception, or None for what it meant without rules. The type
-                nearest to that of the exception counts. Default none.
+                that returns one for the exception, or None for the behaviour without rules. The
+                most specific matching type applies. Default none.
 
         Returns:
-            Callable: the decorator, which gives back the function as it is.
+            Callable: the decorator, which returns the function unchanged.
 
         Raises:
             ValueError: there is such a handler already, or a memory_limit without process.
@@ -277,15 +277,15 @@ class Worker:
         all. An `async def` runs in the event loop, another function in a thread.
 
         Args:
-            queue (str): where from.
-            job_type (str): only these; default those that no other handler takes.
-            max_size (int): jobs in a list at most; default all of a claim, which the worker's
+            queue (str): the queue to handle.
+            job_type (str): only jobs of this type; default those that no other handler takes.
+            max_size (int): maximum jobs in a list; default all of a claim, which the worker's
                 capacity and batch_size bound.
-            timeout (timedelta): how long a call may run; default for ever.
+            timeout (timedelta): how long a call may run; default unlimited.
             rules (Mapping): what exceptions mean, as for `handler`; default none.
 
         Returns:
-            Callable: the decorator, which gives back the function as it is.
+            Callable: the decorator, which returns the function unchanged.
 
         Raises:
             ValueError: there is such a handler already, or max_size is below 1.
@@ -309,7 +309,7 @@ class Worker:
         return register
 
     def add(self, *tasks: Task[..., Any] | ModuleType) -> None:
-        """Makes the worker run tasks.
+        """Registers tasks with the worker.
 
         Args:
             *tasks (Task | ModuleType): tasks, or modules with tasks: all that the module has.
@@ -357,14 +357,14 @@ class Worker:
                 worker. The first hook is the outermost.
 
         Returns:
-            Callable: the hook as it is.
+            Callable: the hook, unchanged.
         """
         check_function(hook, "one that takes a RunningJob and yields once")
         self._hooks.around.append(as_context_manager(hook))
         return hook
 
     def on_error(self, hook: Hook) -> Hook:
-        """Decorates a hook that is told of each failed attempt, once the server knows of it.
+        """Decorates a hook that is called for each failed attempt, once the server has stored it.
 
         What it raises is only logged. It runs in a thread, an `async def` in the event loop.
 
@@ -372,28 +372,28 @@ class Worker:
             hook (Callable[[Failure], None]): is given a Failure.
 
         Returns:
-            Callable: the hook as it is.
+            Callable: the hook, unchanged.
         """
         check_function(hook, "one that takes a Failure")
         self._hooks.on_error.append(hook)
         return hook
 
     def on_failed_for_good(self, hook: Hook) -> Hook:
-        """Decorates a hook that is told of each job that failed for good: `on_error` without the
-        attempts after which the job runs again.
+        """Decorates a hook that is called for each permanently failed job: like `on_error`, but not
+        for attempts that will be retried.
 
         Args:
             hook (Callable[[Failure], None]): is given a Failure.
 
         Returns:
-            Callable: the hook as it is.
+            Callable: the hook, unchanged.
         """
         check_function(hook, "one that takes a Failure")
         self._hooks.on_failed_for_good.append(hook)
         return hook
 
     def lifespan(self, make: Function) -> Function:
-        """Decorates what is entered before the first claim and left after the last handler.
+        """Decorates a context that is entered before the first claim and exited after handlers end.
 
         Args:
             make (Callable[[], AbstractAsyncContextManager | AbstractContextManager]): a context
@@ -401,7 +401,7 @@ class Worker:
                 and hooks, except in a process.
 
         Returns:
-            Callable: the function as it is.
+            Callable: the function, unchanged.
 
         Raises:
             ValueError: the worker has one already.
@@ -415,21 +415,22 @@ class Worker:
     def run(
         self, dsn: Dsn | None = None, *, burst: bool = False, health: str | None = None
     ) -> Counts:
-        """Works until it is stopped: by `stop`, SIGTERM or SIGINT, the second one at once.
+        """Runs until `stop`, SIGTERM or SIGINT; a second signal stops it immediately.
 
         Args:
             dsn (str): connection string or URL; default the constructor's, else libpq's
                 environment.
-            burst (bool): end as soon as nothing of its queues can be claimed and its handlers
-                have ended. What is due later or stands behind a failed job stays. Default false.
-            health (str): host:port, or :port for all addresses, where GET /healthz (it lives) and
-                /readyz (it has its database and takes jobs) are answered; default nowhere.
+            burst (bool): return as soon as nothing in its queues can be claimed and its handlers
+                have finished. Jobs that are due later or wait behind a failed job remain. Default
+                false.
+            health (str): host:port, or :port for all addresses, where GET /healthz (it is alive)
+                and /readyz (it can use the database and takes jobs) are answered; default nowhere.
 
         Returns:
             Counts: what it did.
 
         Raises:
-            psycopg.OperationalError: the first connection fails; later it connects again.
+            psycopg.OperationalError: the first connection fails; later it reconnects.
             OSError: health cannot listen there.
             UnknownQueue: in a burst, a handler's queue does not exist.
             ValueError: there is no handler, or none for a queue of queue_capacity.
@@ -440,24 +441,26 @@ class Worker:
     async def run_async(
         self, dsn: Dsn | None = None, *, burst: bool = False, health: str | None = None
     ) -> Counts:
-        """The same as `run` as part of your event loop; signals are yours then.
+        """Like `run`, but in your event loop; it installs no signal handlers.
 
         Args:
             dsn (str): connection string or URL; default the constructor's, else libpq's
                 environment.
-            burst (bool): end as soon as nothing of its queues can be claimed and its handlers
-                have ended. What is due later or stands behind a failed job stays. Default false.
-            health (str): host:port, or :port for all addresses, where GET /healthz (it lives) and
-                /readyz (it has its database and takes jobs) are answered; default nowhere.
+            burst (bool): return as soon as nothing in its queues can be claimed and its handlers
+                have finished. Jobs that are due later or wait behind a failed job remain. Default
+                false.
+            health (str): host:port, or :port for all addresses, where GET /healthz (it is alive)
+                and /readyz (it can use the database and takes jobs) are answered; default nowhere.
 
         Returns:
             Counts: what it did.
 
         Raises:
-            psycopg.OperationalError: the first connection fails; later it connects again.
+            psycopg.OperationalError: the first connection fails; later it reconnects.
             OSError: health cannot listen there.
             UnknownQueue: in a burst, a handler's queue does not exist.
-            ValueError: there is no handler, none for a queue of queue_capacity, or it runs already.
+            ValueError: there is no handler, none for a queue of queue_capacity, or it is already
+                running.
             RuntimeError: the process of a handler imports the program that calls this.
         """
         _check_dsns(dsn=dsn)
@@ -481,11 +484,11 @@ class Worker:
                 self._needs_restart = supervisor.needs_restart
 
     def stop(self, now: bool = False) -> None:
-        """Ends a running worker, from any thread: it claims no more and lets handlers end.
+        """Stops a running worker, from any thread: it stops claiming and lets handlers finish.
 
-        What was not started goes back, and what still runs after the shutdown_timeout too,
-        without costing an attempt. Before its first run it makes that run end at once, for a
-        thread that has not come to it yet. After a run it does nothing.
+        Jobs that have not started, and jobs still running after shutdown_timeout, are released
+        without using an attempt. Called before the first run, for example while its thread is still
+        starting, it makes that run end immediately. After a run it does nothing.
 
         Args:
             now (bool): without waiting for handlers; default false.
@@ -605,7 +608,9 @@ def check_process(process: bool, memory_limit: int | None, rules: Rules | None) 
         try:
             pickle.dumps(dict(rules))
         except Exception as error:
-            raise TypeError(f"rules must be module-level functions for a process handler: {error}") from error
+            raise TypeError(
+                f"rules must be module-level functions for a process handler: {error}"
+            ) from error
 
 
 def check_program() -> None:

@@ -28,7 +28,7 @@ NOTHING = nullcontext()
 
 
 class AsyncPool(Protocol):
-    """What a client needs of a pool; psycopg_pool.AsyncConnectionPool has it."""
+    """The pool interface of a client; psycopg_pool.AsyncConnectionPool implements it."""
 
     def connection(self) -> AbstractAsyncContextManager[psycopg.AsyncConnection[Any]]:
         """Lends a connection for a call and commits it afterwards."""
@@ -182,7 +182,8 @@ class Caller:
             return
         if not isinstance(self._pool, OwnConnection):
             raise psycopg.InterfaceError(
-                f"this client's connection or pool belongs to process {self._pid}, from which this process was forked: create a client in each process"
+                f"this client's connection or pool belongs to process {self._pid}, from which this"
+                " process was forked: create a client in each process"
             )
         self._pid = os.getpid()
         self._leave_parent()

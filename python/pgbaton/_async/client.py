@@ -39,7 +39,7 @@ class AsyncClient(
 ):
     """Calls pgbaton in one database.
 
-    Exactly one of the three says how:
+    Pass exactly one of these three:
 
     Args:
         dsn (str | Callable[[], str]): connection string or URL, or a function that returns one
@@ -53,19 +53,19 @@ class AsyncClient(
         pool (AsyncPool): for example psycopg_pool.AsyncConnectionPool. Each call borrows a
             connection and is a transaction of its own.
 
-    And, with any of them:
+    With any of them:
 
     Args:
-        encode (Callable): makes JSON of each payload and result that is passed to the client, for
-            example Codec().encode; what fails is a CodecError, and nothing was sent. What comes
-            back is JSON, as it is stored. Default: they are JSON already.
+        encode (Callable): converts each payload and result that is passed to the client to JSON,
+            for example Codec().encode; a failure raises CodecError, and nothing is sent. Returned
+            values are the stored JSON. Default: they are JSON already.
 
-    An argument that is left out, or None, leaves the default to the server. Durations are
-    timedelta or interval text such as '1 month', instants are aware datetimes, durations come
-    back as timedelta (a month as 30 days), payloads and results as what json.loads makes.
+    An argument that is left out, or None, leaves the default to the server. Durations are timedelta
+    or interval text such as '1 month', timestamps are aware datetimes, durations come back as
+    timedelta (a month as 30 days), payloads and results as json.loads returns them.
 
-    In a forked process a client of a DSN connects anew; one of your connection or pool raises
-    psycopg.InterfaceError there.
+    In a forked process a client with a DSN reconnects; one with your connection or pool raises
+    psycopg.InterfaceError.
 
     With a DSN or a connection, several tasks may share a client and take turns, since one
     connection does one thing at a time; with a pool they work in parallel.
@@ -96,7 +96,7 @@ class AsyncClient(
         self._dsn = dsn  # async only
 
     async def close(self) -> None:
-        """Ends the client; closes its connection if it opened one, never yours."""
+        """Closes the client, and its connection if it opened one; never closes yours."""
         if self._pid == os.getpid():  # async only
             await self._end_streams()  # async only
         self._closed = True

@@ -41,32 +41,32 @@ class MonitorCalls(OutcomeCalls):
     """Role pgbaton_monitor."""
 
     async def job_outcomes(self, job_ids: Iterable[int]) -> list[JobOutcome]:
-        """Which of these jobs have ended, and how.
+        """The outcomes of these jobs, for those that have finished.
 
         Args:
-            job_ids (Iterable[int]): which.
+            job_ids (Iterable[int]): the jobs' ids.
 
         Returns:
-            list[JobOutcome]: in the given order, each once; those that wait or run are left out.
-                One with a state of None is not there: it was never committed, or is gone with its
-                retention.
+            list[JobOutcome]: in the given order, each once; those that wait or run are left out. A
+                state of None means that the job does not exist: it was never committed, or
+                retention removed it.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None among them.
+            psycopg.errors.NullValueNotAllowed: a list contains None.
         """
         return await self._rows(JobOutcome, "job_outcomes", {"job_ids": integers(job_ids)})
 
     async def job_dependencies(
         self, job_id: int, max_rows: int | None = None
     ) -> list[JobDependency]:
-        """What a job waits for, or waited for, and who waits for it, or did.
+        """A job's dependencies and dependents, current and past.
 
         Args:
-            job_id (int): which.
-            max_rows (int): of each of the two at most so many, up to 10,000; default 100.
+            job_id (int): the job's id.
+            max_rows (int): maximum rows in each direction, up to 10,000; default 100.
 
         Returns:
-            list[JobDependency]: what it waits for first.
+            list[JobDependency]: its dependencies first, then its dependents.
 
         Raises:
             UnknownJob: there is no such job.
@@ -82,31 +82,31 @@ class MonitorCalls(OutcomeCalls):
     async def wait_for_outcomes(
         self, job_ids: Iterable[int], max_wait: timedelta | None = None
     ) -> list[JobOutcome]:
-        """Waits until these jobs have ended, and returns how.
+        """Waits until these jobs have finished, and returns their outcomes.
 
-        It looks after 10 ms, then less and less often, twice a second in the end. The connection is
-        free in between: many may wait over one client, and it works through PgBouncer. Enqueue and
+        It polls after 10 ms, then backs off to twice a second. The connection is free between
+        polls, so many callers can wait on one client, and it works through PgBouncer. Enqueue and
         commit first.
 
         Args:
-            job_ids (Iterable[int]): which.
-            max_wait (timedelta): how long at most, up to a day; default 30 seconds.
+            job_ids (Iterable[int]): the jobs' ids.
+            max_wait (timedelta): the longest wait, up to a day; default 30 seconds.
 
         Returns:
-            list[JobOutcome]: as job_outcomes has it: fewer than asked for when the time was over
-                before all had ended. Wait again as you like.
+            list[JobOutcome]: as from job_outcomes; fewer than requested if max_wait passed before
+                all had finished. You can call it again.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None among them.
+            psycopg.errors.NullValueNotAllowed: a list contains None.
             ValueError: max_wait is negative, or more than a day.
         """
         return await self._poll_outcomes("wait_for_outcomes", job_ids, max_wait)
 
     async def get_job(self, job_id: int) -> JobInfo:
-        """All that is known of a job, live or ended.
+        """The details of a job, live or finished.
 
         Args:
-            job_id (int): which.
+            job_id (int): the job's id.
 
         Returns:
             JobInfo: what was enqueued, its state, last claim, result, last error, progress.
@@ -120,8 +120,8 @@ class MonitorCalls(OutcomeCalls):
         """The attempts of a job: when, by whom, with which error and stack.
 
         Args:
-            job_id (int): which.
-            max_rows (int): at most, 1 to 1,000; default 100.
+            job_id (int): the job's id.
+            max_rows (int): maximum number of rows, 1 to 1,000; default 100.
 
         Returns:
             list[JobAttempt]: the latest first.
@@ -141,23 +141,23 @@ class MonitorCalls(OutcomeCalls):
         after: str | None = None,
         oldest_first: bool | None = None,
     ) -> FoundJobs:
-        """Ids of the jobs, live or ended, that fit a filter.
+        """Ids of the jobs, live or finished, that match a filter.
 
-        One call looks at a bounded number of jobs: go on with next_after until it is None.
+        One call examines a bounded number of jobs: continue with next_after until it is None.
 
         Args:
-            filter (JobSearch): a dict with what all of them must fit; default {}, all jobs.
-            max_rows (int): ids at most, 1 to 10,000; default 50.
-            after (str): next_after of the call before, with the same filter; default none.
-            oldest_first (bool): default false, the latest first. Dead letters alone come in the
-                order in which they failed, others in that of their ids.
+            filter (JobSearch): a dict of conditions that a job must all meet; default {}, all jobs.
+            max_rows (int): maximum number of ids, 1 to 10,000; default 50.
+            after (str): next_after of the previous call, with the same filter; default none.
+            oldest_first (bool): default false, the latest first. A search for dead letters only is
+                ordered by time of failure, any other by id.
 
         Returns:
-            FoundJobs: the ids, and where to go on.
+            FoundJobs: the ids, and the cursor for the next call.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: an unknown key, or a value out of range.
         """
         return await self._row(
@@ -171,21 +171,21 @@ class MonitorCalls(OutcomeCalls):
         )
 
     async def list_jobs(self, job_ids: Iterable[int]) -> list[ListedJob]:
-        """Jobs as a list shows them, without their payloads: for what find_jobs found.
+        """Summaries of jobs, without payloads; pass the ids from find_jobs.
 
         Args:
-            job_ids (Iterable[int]): which.
+            job_ids (Iterable[int]): the jobs' ids.
 
         Returns:
-            list[ListedJob]: in the given order; those that are not there are left out.
+            list[ListedJob]: in the given order; unknown jobs are left out.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None among them.
+            psycopg.errors.NullValueNotAllowed: a list contains None.
         """
         return await self._rows(ListedJob, "list_jobs", {"job_ids": integers(job_ids)})
 
     async def get_job_stats(self, tags: Iterable[str] | None = None) -> JobStats:
-        """Counts jobs, live and ended.
+        """Counts jobs, live and finished.
 
         Args:
             tags (Iterable[str]): those that carry all of them; default {}, all jobs.
@@ -199,13 +199,13 @@ class MonitorCalls(OutcomeCalls):
         return await self._row(JobStats, "get_job_stats", {}, tags=texts(tags))
 
     async def queue_stats(self, queue: str | None = None) -> list[QueueStat]:
-        """Jobs of each queue by what they are doing, and the age of the one that is next.
+        """Job counts of each queue by state, and the age of its next job.
 
         Args:
-            queue (str): this one only; default all.
+            queue (str): only this queue; default all.
 
         Returns:
-            list[QueueStat]: by name.
+            list[QueueStat]: sorted by name.
 
         Raises:
             UnknownQueue: there is no such queue.
@@ -213,43 +213,42 @@ class MonitorCalls(OutcomeCalls):
         return await self._rows(QueueStat, "queue_stats", {}, queue=text(queue))
 
     async def live_stats(self, queue: str | None = None, most: int | None = None) -> list[LiveStat]:
-        """Live jobs of each queue by what they are doing, and the age of the one that is next.
+        """Live job counts of each queue by state, and the age of its next job.
 
-        Its cost does not grow with what has ended, as that of queue_stats does.
+        Unlike that of queue_stats, its cost does not grow with the history.
 
         Args:
-            queue (str): this one only; default all.
+            queue (str): only this queue; default all.
             most (int): count no further than this in each queue, 1 to 1,000,000, for a bounded
-                cost: a number that is `most` may be more; default none, count all.
+                cost: a count equal to `most` is a lower bound; default none, count all.
 
         Returns:
-            list[LiveStat]: by name.
+            list[LiveStat]: sorted by name.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(LiveStat, "live_stats", {}, queue=text(queue), most=integer(most))
 
     async def job_totals(
         self, queue: str | None = None, max_age: Interval | None = None
     ) -> list[JobTotal]:
-        """What each queue has done so far, for counters of a monitoring system: none goes down.
+        """Cumulative totals of each queue, for monitoring counters: they never decrease.
 
-        Counted from what retention keeps: what was removed before it was ever counted is
-        missing.
+        They are counted from the history, so jobs removed before they were counted are missing.
 
         Args:
-            queue (str): this one only; default all.
+            queue (str): only this queue; default all.
             max_age (timedelta): how old the answer may be; default 1 minute. Counting takes at
                 most a twentieth of the time, so on a large history it may be older.
 
         Returns:
-            list[JobTotal]: by name.
+            list[JobTotal]: sorted by name.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: max_age is out of range.
         """
         return await self._rows(
@@ -257,24 +256,24 @@ class MonitorCalls(OutcomeCalls):
         )
 
     async def wake_ups(self) -> int | None:
-        """How many notifications were sent to sleeping workers so far; it never goes down.
+        """The number of notifications sent to idle workers so far; it never decreases.
 
         Returns:
-            int | None: of all queues together; None to a role that is narrowed.
+            int | None: the total of all queues; None for a queue-restricted role.
         """
         woken: int | None = await self._value(as_it_is, "wake_ups", {})
         return woken
 
     async def list_workers(self, queue: str | None = None) -> list[WorkerInfo]:
-        """Workers that sent a heartbeat within the last day, sleep or hold jobs now.
+        """Workers that sent a heartbeat within the last day, are idle, or hold jobs.
 
         Args:
             queue (str): only workers that hold its jobs, wait for them or are restricted to it;
                 default all.
 
         Returns:
-            list[WorkerInfo]: by name; to a role that is narrowed, those that hold jobs of its
-            queues.
+            list[WorkerInfo]: sorted by name; for a queue-restricted role, those that hold jobs of
+            its queues.
 
         Raises:
             UnknownQueue: there is no such queue.
@@ -286,19 +285,19 @@ class MonitorCalls(OutcomeCalls):
         """Keys of FIFO queues: how many jobs each has, which holds it, and for how long.
 
         Args:
-            queue (str): this one only; default all.
+            queue (str): only this queue; default all.
 
         Returns:
-            list[FifoStat]: by queue, the longest line first.
+            list[FifoStat]: sorted by queue, the largest backlog first.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(FifoStat, "fifo_stats", {}, queue=text(queue))
 
     async def health(self) -> list[HealthCheck]:
-        """Checks of the server and of the queues.
+        """Runs health checks on the server and the queues.
 
         Returns:
             list[HealthCheck]: each with a sentence that says what was seen and what to do.
@@ -306,7 +305,7 @@ class MonitorCalls(OutcomeCalls):
         return await self._rows(HealthCheck, "health", {})
 
     async def kv_get(self, key: Iterable[str]) -> Json:
-        """The payload that was stored under a key path when its job failed for good.
+        """The payload that was stored under a key path when its job failed permanently.
 
         Args:
             key (Iterable[str]): the parts of the path.
@@ -315,38 +314,38 @@ class MonitorCalls(OutcomeCalls):
             Json: the payload; None if there is none.
 
         Raises:
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(as_it_is, "kv_get", {"key": texts(key)})
 
     async def kv_list(self, prefix: Iterable[str]) -> list[KvEntry]:
-        """What is stored under key paths that begin with the same parts.
+        """The entries whose key paths start with a prefix.
 
         Args:
             prefix (Iterable[str]): the first parts; an empty list lists all.
 
         Returns:
-            list[KvEntry]: by path.
+            list[KvEntry]: sorted by path.
 
         Raises:
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.NullValueNotAllowed: the prefix is None.
         """
         return await self._rows(KvEntry, "kv_list", {"prefix": texts(prefix)})
 
     async def granted_queues(self, action: str | None = None) -> list[str]:
-        """The queues on which the caller may do something.
+        """The queues on which the caller may perform an action.
 
-        All of them, unless grant_queue narrowed one of its roles.
+        All of them, unless grant_queue restricted one of its roles.
 
         Args:
             action (str): enqueue, work, operate or monitor; default monitor.
 
         Returns:
-            list[str]: by name.
+            list[str]: sorted by name.
 
         Raises:
-            psycopg.errors.InvalidParameterValue: another action.
+            psycopg.errors.InvalidParameterValue: the action is unknown.
         """
         return await self._values(str, "granted_queues", {}, action=text(action))
 

@@ -48,19 +48,19 @@ class OperatorCalls(Caller):
     ) -> CancelOutcome:
         """Cancels the jobs that carry all of the tags and those with these ids.
 
-        One that never ran ends as unscheduled, one between attempts as stopped. A running one is
-        asked to stop and keeps its key until its worker acknowledges or its lease ends. No tags
+        A job that never ran ends as unscheduled, one between attempts as stopped. A running one is
+        asked to stop and keeps its key until its worker acknowledges or its lease expires. No tags
         and no ids select nothing.
 
         Args:
-            tags (Iterable[str]): all of them; default none.
-            job_ids (Iterable[int]): as well; default none.
+            tags (Iterable[str]): jobs that carry all of these tags; default none.
+            job_ids (Iterable[int]): these jobs as well; default none.
 
         Returns:
-            CancelOutcome: ids that are cancelled, and those unknown, failed or ended before.
+            CancelOutcome: ids that are cancelled, and those unknown, failed or already finished.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None among them.
+            psycopg.errors.NullValueNotAllowed: a list contains None.
             psycopg.errors.InvalidParameterValue: a tag is empty or above 255 bytes.
         """
         return await self._row(
@@ -70,21 +70,21 @@ class OperatorCalls(Caller):
     async def delete_jobs(
         self, tags: Iterable[str] | None = None, job_ids: Iterable[int] | None = None
     ) -> int:
-        """Removes for good ended and failed jobs: by all of the tags, and by ids.
+        """Permanently deletes finished and failed jobs that carry all tags or have these ids.
 
-        All or nothing. A key that one of them held goes on; unknown ids are passed over. No tags
+        All or nothing. A key that one of them held is unblocked; unknown ids are ignored. No tags
         and no ids select nothing.
 
         Args:
-            tags (Iterable[str]): all of them; default none.
-            job_ids (Iterable[int]): as well; default none.
+            tags (Iterable[str]): jobs that carry all of these tags; default none.
+            job_ids (Iterable[int]): these jobs as well; default none.
 
         Returns:
-            int: how many.
+            int: the number of jobs affected.
 
         Raises:
-            InvalidState: one of them has not ended; nothing was deleted.
-            psycopg.errors.NullValueNotAllowed: a None among them.
+            InvalidState: one of them has not finished; nothing was deleted.
+            psycopg.errors.NullValueNotAllowed: a list contains None.
             psycopg.errors.InvalidParameterValue: a tag is empty or above 255 bytes.
         """
         return await self._value(
@@ -94,10 +94,10 @@ class OperatorCalls(Caller):
     async def get_blocked_keys(self, queue: str) -> list[str]:
         """Keys of a FIFO queue that a failed job holds.
 
-        retry_job, skip_job or delete_job of that job lets them go on.
+        retry_job, skip_job or delete_job of that job unblocks them.
 
         Args:
-            queue (str): its name.
+            queue (str): the queue's name.
 
         Returns:
             list[str]: the keys, sorted.
@@ -110,11 +110,11 @@ class OperatorCalls(Caller):
     async def blocked_keys(
         self, queue: str | None = None, include_busy: bool | None = None
     ) -> list[BlockedKey]:
-        """Keys that a failed job holds, or one that waits to be retried.
+        """Keys held by a job that has failed or waits for a retry.
 
         Args:
-            queue (str): of this one; default of all.
-            include_busy (bool): keys whose job runs or is about to, as well; default false.
+            queue (str): only this queue; default all.
+            include_busy (bool): also keys whose job is running or about to run; default false.
 
         Returns:
             list[BlockedKey]: longest blocked first.
@@ -137,18 +137,18 @@ class OperatorCalls(Caller):
         max_rows: int | None = None,
         after: str | None = None,
     ) -> FoundJobs:
-        """Ids of the jobs that block a key: those that failed, longest first, then the retried.
+        """Ids of the jobs that block a key: failed ones, longest first, then retrying ones.
 
-        One call looks at a bounded number of jobs: go on with next_after until it is None.
+        One call examines a bounded number of jobs: continue with next_after until it is None.
 
         Args:
-            queue (str): of this one; default of all.
+            queue (str): only this queue; default all.
             key_part (str): keys that contain this; default all.
-            max_rows (int): ids at most, 1 to 1,000; default 50.
-            after (str): next_after of the call before, with the same arguments; default none.
+            max_rows (int): maximum number of ids, 1 to 1,000; default 50.
+            after (str): next_after of the previous call, with the same arguments; default none.
 
         Returns:
-            FoundJobs: the ids, and where to go on.
+            FoundJobs: the ids, and the cursor for the next call.
 
         Raises:
             UnknownQueue: there is no such queue.
@@ -165,32 +165,32 @@ class OperatorCalls(Caller):
         )
 
     async def list_blocked_keys(self, job_ids: Iterable[int]) -> list[BlockedKey]:
-        """The keys that these jobs block: for what find_blocked_keys found.
+        """The keys that these jobs block; pass the ids from find_blocked_keys.
 
-        A waiting_count from 1,000 on may be more.
+        A waiting_count of 1,000 or more is a lower bound.
 
         Args:
-            job_ids (Iterable[int]): which.
+            job_ids (Iterable[int]): the jobs' ids.
 
         Returns:
             list[BlockedKey]: in the given order; jobs that block none are left out.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None among them.
+            psycopg.errors.NullValueNotAllowed: a list contains None.
         """
         return await self._rows(BlockedKey, "list_blocked_keys", {"job_ids": integers(job_ids)})
 
     async def blocked_jobs(
         self, queue: str | None = None, max_rows: int | None = None
     ) -> list[BlockedJob]:
-        """Jobs that wait for one that failed, or that ended without having completed.
+        """Jobs whose dependency failed, or finished without completing.
 
-        retry_job or skip_job of a failed one lets them go on; stop_waiting and cancel_jobs are for
+        retry_job or skip_job of a failed one unblocks them; stop_waiting and cancel_jobs are for
         the rest.
 
         Args:
-            queue (str): of this one; default of all.
-            max_rows (int): at most so many, up to 10,000; default 100.
+            queue (str): only this queue; default all.
+            max_rows (int): maximum number of rows, up to 10,000; default 100.
 
         Returns:
             list[BlockedJob]: longest blocked first.
@@ -204,37 +204,37 @@ class OperatorCalls(Caller):
         )
 
     async def stop_waiting(self, queue: str, job_id: int, reason: str | None = None) -> None:
-        """Lets a job run that waits for others, as if all of them had completed.
+        """Lets a job run as if all its dependencies had completed.
 
         Args:
-            queue (str): where it is.
-            job_id (int): which.
-            reason (str): kept in the audit; default none.
+            queue (str): the job's queue.
+            job_id (int): the job's id.
+            reason (str): for the audit log; default none.
 
         Raises:
             UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
-            InvalidState: it waits for no other job, or a worker has it, or it ended.
+            InvalidState: it has no pending dependency, is running, or has finished.
         """
         await self._run(
             "stop_waiting", {"queue": text(queue), "job_id": integer(job_id)}, reason=text(reason)
         )
 
     async def retry_job(self, queue: str, job_id: int, extra_attempts: int | None = None) -> None:
-        """Runs a failed job again: same id, same place in its key.
+        """Runs a failed job again: same id, same position in its key.
 
-        Its key stays blocked until it has ended.
+        Its key stays blocked until it has finished.
 
         Args:
-            queue (str): where it is.
-            job_id (int): which.
+            queue (str): the job's queue.
+            job_id (int): the job's id.
             extra_attempts (int): attempts to grant beyond its limit; default 1.
 
         Raises:
             UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it has not failed.
-            DuplicateJob: the policy of the queue leaves no place for it.
+            DuplicateJob: the policy of the queue does not allow it.
             psycopg.errors.InvalidParameterValue: extra_attempts is out of range.
         """
         await self._run(
@@ -247,18 +247,18 @@ class OperatorCalls(Caller):
         """Runs failed jobs of a queue again in place, as retry_job does.
 
         Args:
-            queue (str): where they are.
-            filter (JobFilter): a dict with what all of them must fit: job_type, tags,
+            queue (str): the jobs' queue.
+            filter (JobFilter): a dict of conditions that a job must all meet: job_type, tags,
                 singleton_key, error (part of the last one), failed_after, failed_before, payload
                 (what it contains); and extra_attempts to grant to each. Default {}.
 
         Returns:
-            int: how many.
+            int: the number of jobs affected.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
-            DuplicateJob: the policy of the queue leaves no place for one; none is retried.
+            NotPermitted: the role is queue-restricted and may not do this.
+            DuplicateJob: the policy of the queue does not allow one of them; none is retried.
             psycopg.errors.InvalidParameterValue: an unknown key, or a value out of range.
         """
         return await self._value(
@@ -276,31 +276,31 @@ class OperatorCalls(Caller):
         run_at: datetime | None = None,
         priority: int | None = None,
     ) -> JobActions:
-        """Does one thing with the jobs that fit a filter, the oldest first, in bounded steps.
+        """Applies an action to the jobs that match a filter, oldest first, in bounded steps.
 
-        Go on with next_after until it is None. The audit keeps each call.
+        Continue with next_after until it is None. Each call is recorded in the audit log.
 
         Args:
             action (str): retry (failed jobs, in place), skip or requeue (failed jobs), reschedule
-                or prioritize (jobs that nobody has claimed, or that wait for their time or a
-                retry), cancel (live jobs that have not failed), delete (jobs that do not run) or
-                erase (failed and ended ones, for good). Jobs in other states are passed by.
-            filter (JobSearch): a dict with what all of them must fit; not empty.
-            reason (str): for the audit; default none.
-            max_rows (int): jobs at most, 1 to 1,000, with dry_run to 10,000; default 100.
-            after (str): next_after of the call before, with the same filter; default none.
+                or prioritize (unclaimed, delayed or retrying jobs), cancel (live jobs that have not
+                failed), delete (jobs that do not run) or erase (failed and finished jobs,
+                permanently). Jobs in other states are ignored.
+            filter (JobSearch): a dict of conditions that a job must all meet; not empty.
+            reason (str): for the audit log; default none.
+            max_rows (int): maximum number of jobs, 1 to 1,000, with dry_run to 10,000; default 100.
+            after (str): next_after of the previous call, with the same filter; default none.
             dry_run (bool): only count them; default false.
             run_at (datetime): for reschedule, with a time zone; default at once.
             priority (int): for prioritize, which needs one.
 
         Returns:
-            JobActions: with how many it was done, and where to go on.
+            JobActions: the number of jobs affected, and the cursor for the next call.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: an unknown key or action, a value out of range, or
-                one of another action.
+                an argument that belongs to another action.
         """
         return await self._row(
             JobActions,
@@ -315,12 +315,12 @@ class OperatorCalls(Caller):
         )
 
     async def skip_job(self, queue: str, job_id: int, reason: str | None = None) -> None:
-        """Gives up a failed job: it goes to history as skipped, the next job of its key runs.
+        """Skips a failed job: it moves to history as skipped, and the next job of its key runs.
 
         Args:
-            queue (str): where it is.
-            job_id (int): which.
-            reason (str): for the audit; default none.
+            queue (str): the job's queue.
+            job_id (int): the job's id.
+            reason (str): for the audit log; default none.
 
         Raises:
             UnknownQueue: there is no such queue.
@@ -332,26 +332,25 @@ class OperatorCalls(Caller):
         )
 
     async def reschedule_job(self, queue: str, job_id: int, run_at: datetime | None = None) -> str:
-        """Moves a job that is not claimed, waits for its time or for a retry: it runs from then on.
+        """Changes the start time of an unclaimed, delayed or retrying job.
 
         The order within a key never changes. The job that holds a FIFO key keeps it: its key waits
-        with it. Among jobs of its priority, type and tags, one that becomes due stands behind those
-        that were claimable before.
+        with it. Among jobs of its priority, type and tags, one that becomes due goes behind those
+        that were already claimable.
 
         Args:
-            queue (str): where it is.
-            job_id (int): which.
+            queue (str): the job's queue.
+            job_id (int): the job's id.
             run_at (datetime): when, with a time zone; default at once.
 
         Returns:
-            str: ok, or in_line when other jobs of its key stand before it, or jobs for which it
-                waits, and run first.
+            str: ok, or in_line when earlier jobs of its key, or its dependencies, must run first.
 
         Raises:
             UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
-            InvalidState: a worker has it, or it failed or ended.
-            psycopg.errors.InvalidParameterValue: run_at is not of the years 1 to 9999.
+            InvalidState: it is running, has failed or has finished.
+            psycopg.errors.InvalidParameterValue: run_at is outside the years 1 to 9999.
         """
         return await self._value(
             str,
@@ -361,23 +360,23 @@ class OperatorCalls(Caller):
         )
 
     async def change_priority(self, queue: str, job_id: int, priority: int) -> str:
-        """Gives a job that is not claimed, or waits for its time or a retry, another priority.
+        """Changes the priority of an unclaimed, delayed or retrying job.
 
-        Among jobs of one priority it stands where its enqueue put it. The order within a key never
-        changes: the priority counts when its turn in the key has come.
+        Among jobs of one priority it keeps its enqueue order. The order within a key never changes:
+        the priority applies once the job is first in its key.
 
         Args:
-            queue (str): where it is.
-            job_id (int): which.
+            queue (str): the job's queue.
+            job_id (int): the job's id.
             priority (int): larger is claimed first.
 
         Returns:
-            str: ok, or in_line when other jobs of its key stand before it and run first.
+            str: ok, or in_line when earlier jobs of its key must run first.
 
         Raises:
             UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
-            InvalidState: a worker has it, or it failed or ended.
+            InvalidState: it is running, has failed or has finished.
             TooManyLanes: the queue may have no more combinations of priority, job_type and tags.
         """
         return await self._value(
@@ -387,26 +386,26 @@ class OperatorCalls(Caller):
         )
 
     async def delete_job(self, queue: str, job_id: int) -> None:
-        """Takes a job that is not running out of the queue; it goes to history as deleted.
+        """Removes a job that is not running from its queue; it moves to history as deleted.
 
         If it held its key, the next job runs.
 
         Args:
-            queue (str): where it is.
-            job_id (int): which.
+            queue (str): the job's queue.
+            job_id (int): the job's id.
 
         Raises:
             UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
-            InvalidState: it is running or has ended.
+            InvalidState: it is running or has finished.
         """
         await self._run("delete_job", {"queue": text(queue), "job_id": integer(job_id)})
 
     async def why_not_running(self, job_id: int) -> str:
-        """Says why a job is not running, and which call helps.
+        """Explains why a job is not running, and which call helps.
 
         Args:
-            job_id (int): which.
+            job_id (int): the job's id.
 
         Returns:
             str: one sentence.
@@ -419,17 +418,17 @@ class OperatorCalls(Caller):
     async def recover_stale_jobs(
         self, timeout: Interval | None = None, queue: str | None = None
     ) -> int:
-        """Takes back jobs whose lease has ended; claims and run_maintenance do so by themselves.
+        """Recovers jobs whose lease has expired; claims and run_maintenance do so automatically.
 
         They run again, or are failed when no attempt is left.
 
         Args:
-            timeout (timedelta): all that were claimed longer ago than this, instead; default
+            timeout (timedelta): instead recover all jobs claimed longer ago than this; default
                 none.
-            queue (str): of this one; default of all.
+            queue (str): only this queue; default all.
 
         Returns:
-            int: how many.
+            int: the number of jobs affected.
 
         Raises:
             UnknownQueue: there is no such queue.
@@ -446,33 +445,33 @@ class OperatorCalls(Caller):
         unknown_stopped.
 
         Args:
-            queue (str): of this one; default of all.
+            queue (str): only this queue; default all.
 
         Returns:
-            int: how many.
+            int: the number of jobs affected.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(int, "reset_running_jobs", {}, queue=text(queue))
 
     async def reset_fifo_key(self, queue: str, singleton_key: str, reason: str) -> None:
-        """Gets a blocked key going by hand.
+        """Unblocks a key manually.
 
-        A failed holder is skipped, a running one is taken from its worker and runs again, one
-        that waits for its time runs now. No job is let pass one that is still to run.
+        A failed holder is skipped, a running one is taken from its worker and runs again, a delayed
+        one runs now. No job overtakes one that has yet to run.
 
         Args:
-            queue (str): of policy fifo, singleton or stately.
+            queue (str): a queue with the policy fifo, singleton or stately.
             singleton_key (str): the key.
-            reason (str): for the audit, not empty.
+            reason (str): for the audit log, not empty.
 
         Raises:
             UnknownQueue: there is no such queue.
-            InvalidState: in its policy no job holds a key.
-            NotPermitted: grants narrow the role.
-            psycopg.errors.InvalidParameterValue: no reason.
+            InvalidState: jobs do not hold keys under the queue's policy.
+            NotPermitted: the role is queue-restricted and may not do this.
+            psycopg.errors.InvalidParameterValue: the reason is missing.
         """
         await self._run(
             "reset_fifo_key",
@@ -483,10 +482,10 @@ class OperatorCalls(Caller):
         """Removes completed jobs earlier than the retention of their queue does.
 
         Args:
-            ttl (timedelta): those that ended longer ago than this.
+            ttl (timedelta): those that finished longer ago than this.
 
         Returns:
-            int: how many.
+            int: the number of jobs affected.
 
         Raises:
             psycopg.errors.NullValueNotAllowed: ttl is None.
@@ -508,17 +507,17 @@ class OperatorCalls(Caller):
         """The dead letters: failed jobs, the latest first.
 
         Args:
-            queue (str): of this one; default of all.
-            max_rows (int): so many at most; default 50.
-            row_offset (int): after the first so many; default 0.
+            queue (str): only this queue; default all.
+            max_rows (int): maximum number of rows; default 50.
+            row_offset (int): rows to skip; default 0.
 
         Returns:
-            list[DeadJob]: what each was to do, and why it failed.
+            list[DeadJob]: each job and why it failed.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
-            psycopg.errors.InvalidParameterValue: a number below 0.
+            NotPermitted: the role is queue-restricted and may not do this.
+            psycopg.errors.InvalidParameterValue: a number is negative.
         """
         return await self._rows(
             DeadJob,
@@ -533,25 +532,25 @@ class OperatorCalls(Caller):
         """A dead letter.
 
         Args:
-            job_id (int): which.
+            job_id (int): the job's id.
 
         Returns:
-            DeadJob: what it was to do, and why it failed.
+            DeadJob: the job and why it failed.
 
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it has not failed.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._row(DeadJob, "get_dead_job", {"job_id": integer(job_id)})
 
     async def requeue_dead_job(self, job_id: int) -> int:
-        """Enqueues a failed job anew, at the end of its line; retry_job keeps id and place.
+        """Requeues a failed job behind the waiting jobs; retry_job keeps its id and position.
 
-        The failed one goes to history as requeued, and its key goes on.
+        The failed job moves to history as requeued, and its key is unblocked.
 
         Args:
-            job_id (int): which.
+            job_id (int): the job's id.
 
         Returns:
             int: id of the new job.
@@ -560,36 +559,36 @@ class OperatorCalls(Caller):
             UnknownJob: there is no such job.
             InvalidState: it has not failed.
             DuplicateJob: the policy of the queue allows no further job of the key.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(int, "requeue_dead_job", {"job_id": integer(job_id)})
 
     async def delete_dead_job(self, job_id: int) -> None:
-        """Gives up a dead letter: it goes to history as deleted, its key goes on.
+        """Deletes a dead letter: it moves to history as deleted, and its key is unblocked.
 
         Args:
-            job_id (int): which.
+            job_id (int): the job's id.
 
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it has not failed.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         await self._run("delete_dead_job", {"job_id": integer(job_id)})
 
     async def purge_dead_jobs(self, queue: str | None = None, force: bool | None = None) -> int:
-        """Gives up all dead letters that hold no key: they go to history as purged.
+        """Purges all dead letters that hold no key: they move to history as purged.
 
         Args:
-            queue (str): of this one; default of all.
-            force (bool): those that hold a key as well, which then goes on; default false.
+            queue (str): only this queue; default all.
+            force (bool): also those that hold a key, which unblocks it; default false.
 
         Returns:
-            int: how many.
+            int: the number of jobs affected.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(
             int, "purge_dead_jobs", {}, queue=text(queue), force=boolean(force)
@@ -602,10 +601,10 @@ class OperatorCalls(Caller):
             key (Iterable[str]): the parts of the path.
 
         Returns:
-            bool: whether there was something.
+            bool: whether the entry existed.
 
         Raises:
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(bool, "kv_delete", {"key": texts(key)})
 
@@ -630,37 +629,37 @@ class OperatorCalls(Caller):
     ) -> datetime:
         """Enqueues a job at the times of a cron expression; run_maintenance does the work.
 
-        It replaces a schedule of that name. When the clocks change, a fixed time that is left
-        out runs right after the gap, and one that comes twice runs once.
+        It replaces a schedule of that name. When the clocks change, a fixed time that is skipped
+        runs right after the gap, and one that occurs twice runs once.
 
         Args:
-            name (str): of the schedule.
-            queue (str): where its jobs go.
-            cron (str): minute, hour, day of month, month and weekday, for example
-                0 9 * * MON-FRI; or @daily and its relatives; or an interval, as @every 90m.
+            name (str): the schedule's name.
+            queue (str): the queue for its jobs.
+            cron (str): minute, hour, day of month, month and weekday, for example 0 9 * * MON-FRI;
+                or a shorthand such as @daily; or an interval, as @every 90m.
             time_zone (str): the zone of these times; default UTC.
-            payload (Json): of each job, None is the JSON null; default {}.
-            priority (int): of each job; default 100.
-            singleton_key (str): of each job; required in a FIFO queue. Default none.
-            job_type (str): of each job; default ''.
-            tags (Iterable[str]): of each job; default {}.
-            missed_runs (str): what becomes of times that passed without run_maintenance:
-                coalesce (one job for all), skip (none) or all (one each); default coalesce.
-            max_attempts (int): of each job; default the queue's.
-            retry_delay (timedelta): of each job; default the queue's.
-            retry_backoff (bool): of each job; default the queue's.
-            backoff_schedule (Iterable[timedelta]): of each job; default the queue's.
-            keys_if_undelivered (Iterable[Iterable[str]]): of each job; default none.
-            headers (Mapping[str, str]): of each job; default none.
+            payload (Json): for each job, None is the JSON null; default {}.
+            priority (int): for each job; default 100.
+            singleton_key (str): for each job; required in a FIFO queue. Default none.
+            job_type (str): for each job; default ''.
+            tags (Iterable[str]): for each job; default {}.
+            missed_runs (str): how to handle times that passed without run_maintenance: coalesce
+                (one job for all), skip (none) or all (one each); default coalesce.
+            max_attempts (int): for each job; default the queue's.
+            retry_delay (timedelta): for each job; default the queue's.
+            retry_backoff (bool): for each job; default the queue's.
+            backoff_schedule (Iterable[timedelta]): for each job; default the queue's.
+            keys_if_undelivered (Iterable[Iterable[str]]): for each job; default none.
+            headers (Mapping[str, str]): for each job; default none.
 
         Returns:
-            datetime: when it runs first.
+            datetime: the time of its first run.
 
         Raises:
             UnknownQueue, KeyRequired, TooManyLanes, PayloadTooLarge, NotPermitted: as
                 enqueue_job.
             psycopg.errors.InvalidParameterValue: an argument is out of range, the time zone is
-                unknown or the expression never comes true.
+                unknown or the expression never matches.
         """
         answer: datetime = await self._value(
             as_it_is,
@@ -703,27 +702,27 @@ class OperatorCalls(Caller):
     ) -> timedelta:
         """Registers a schedule that is declared in code and enqueues its due jobs.
 
-        Workers call it for periodic tasks. The schedule runs only as long as the calls go on.
+        Workers call it for periodic tasks. The schedule runs only as long as the calls continue.
 
         Args:
-            name (str): of the schedule.
-            queue (str): where its jobs go.
-            cron (str): minute, hour, day of month, month and weekday, for example
-                0 9 * * MON-FRI; or @daily and its relatives; or an interval, as @every 90m.
+            name (str): the schedule's name.
+            queue (str): the queue for its jobs.
+            cron (str): minute, hour, day of month, month and weekday, for example 0 9 * * MON-FRI;
+                or a shorthand such as @daily; or an interval, as @every 90m.
             time_zone (str): the zone of these times; default UTC.
-            payload (Json): of each job, None is the JSON null; default {}.
-            priority (int): of each job; default 100.
-            singleton_key (str): of each job; required in a FIFO queue. Default none.
-            job_type (str): of each job; default ''.
-            tags (Iterable[str]): of each job; default {}.
-            missed_runs (str): what becomes of times that passed without a call:
-                coalesce (one job for all), skip (none) or all (one each); default coalesce.
-            max_attempts (int): of each job; default the queue's.
-            retry_delay (timedelta): of each job; default the queue's.
-            retry_backoff (bool): of each job; default the queue's.
-            backoff_schedule (Iterable[timedelta]): of each job; default the queue's.
-            keys_if_undelivered (Iterable[Iterable[str]]): of each job; default none.
-            headers (Mapping[str, str]): of each job; default none.
+            payload (Json): for each job, None is the JSON null; default {}.
+            priority (int): for each job; default 100.
+            singleton_key (str): for each job; required in a FIFO queue. Default none.
+            job_type (str): for each job; default ''.
+            tags (Iterable[str]): for each job; default {}.
+            missed_runs (str): how to handle times that passed without a call: coalesce (one job for
+                all), skip (none) or all (one each); default coalesce.
+            max_attempts (int): for each job; default the queue's.
+            retry_delay (timedelta): for each job; default the queue's.
+            retry_backoff (bool): for each job; default the queue's.
+            backoff_schedule (Iterable[timedelta]): for each job; default the queue's.
+            keys_if_undelivered (Iterable[Iterable[str]]): for each job; default none.
+            headers (Mapping[str, str]): for each job; default none.
 
         Returns:
             timedelta: how long to wait before the next call, at most a minute.
@@ -732,7 +731,7 @@ class OperatorCalls(Caller):
             UnknownQueue, KeyRequired, TooManyLanes, PayloadTooLarge, NotPermitted: as
                 enqueue_job.
             psycopg.errors.InvalidParameterValue: an argument is out of range, the time zone is
-                unknown or the expression never comes true.
+                unknown or the expression never matches.
         """
         answer: timedelta = await self._value(
             as_it_is,
@@ -755,17 +754,17 @@ class OperatorCalls(Caller):
         return answer
 
     async def pause_schedule(self, name: str, paused: bool | None = None) -> datetime | None:
-        """Pauses a schedule or lets it go on; what it missed meanwhile is not made up for.
+        """Pauses or resumes a schedule; runs missed while it was paused are skipped.
 
         Args:
-            name (str): of the schedule.
-            paused (bool): False lets it go on; default true.
+            name (str): the schedule's name.
+            paused (bool): False resumes it; default true.
 
         Returns:
             datetime | None: when it runs next; None while it is paused.
 
         Raises:
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: there is no such schedule.
         """
         answer: datetime | None = await self._value(
@@ -774,40 +773,40 @@ class OperatorCalls(Caller):
         return answer
 
     async def run_schedule(self, name: str) -> int:
-        """Enqueues the job of a schedule now, beside its times and also while it is paused.
+        """Enqueues the job of a schedule now, as an extra run, even while it is paused.
 
         Args:
-            name (str): of the schedule.
+            name (str): the schedule's name.
 
         Returns:
-            int: id of the job; of the one that is queued when the policy allows no further one.
+            int: the id of the new job, or of the queued one if the policy allows no other.
 
         Raises:
-            NotPermitted: grants narrow the role.
-            psycopg.errors.InvalidParameterValue: there is no such schedule, or its queue takes
-                its job no more.
+            NotPermitted: the role is queue-restricted and may not do this.
+            psycopg.errors.InvalidParameterValue: there is no such schedule, or its queue no longer
+                accepts its job.
         """
         return await self._value(int, "run_schedule", {"name": text(name)})
 
     async def drop_schedule(self, name: str) -> bool:
-        """Ends a schedule; jobs that it enqueued stay.
+        """Deletes a schedule; jobs that it enqueued remain.
 
         Args:
-            name (str): of the schedule.
+            name (str): the schedule's name.
 
         Returns:
-            bool: whether there was one.
+            bool: whether it existed.
 
         Raises:
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(bool, "drop_schedule", {"name": text(name)})
 
     async def list_schedules(self) -> list[ScheduleInfo]:
-        """All schedules: what each enqueues, when next, and what it did last.
+        """All schedules: what each enqueues, its next run and its last run.
 
         Returns:
-            list[ScheduleInfo]: by name.
+            list[ScheduleInfo]: sorted by name.
         """
         return await self._rows(ScheduleInfo, "list_schedules", {})
 
@@ -820,16 +819,17 @@ class OperatorCalls(Caller):
         """Keys that `pause_key` paused.
 
         Args:
-            queue (str): of which queue; default all.
-            max_rows (int): at most, 1 to 1,000; default 100.
-            after_key (str): those of the queue that stand behind this key, the last one of a page.
+            queue (str): only this queue; default all.
+            max_rows (int): maximum number of rows, 1 to 1,000; default 100.
+            after_key (str): continue after this key of the queue, the last one of the previous
+                page.
 
         Returns:
-            list[PausedKeyInfo]: by queue and key.
+            list[PausedKeyInfo]: sorted by queue and key.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(
             PausedKeyInfo,
@@ -847,20 +847,21 @@ class OperatorCalls(Caller):
         max_rows: int | None = None,
         before_id: int | None = None,
     ) -> list[AuditEntry]:
-        """What was done by whom and why.
+        """The audit log: what was done, by whom and why.
 
         Args:
-            queue (str): to which queue; default all on which the role may operate.
-            job_id (int): to which job; default all.
-            max_rows (int): at most, 1 to 1,000; default 50.
-            before_id (int): go on below the id of the last one; default from the latest on.
+            queue (str): only this queue; default all on which the role may operate.
+            job_id (int): only this job; default all.
+            max_rows (int): maximum number of rows, 1 to 1,000; default 50.
+            before_id (int): continue below this id, the last one of the previous page; default from
+                the latest.
 
         Returns:
             list[AuditEntry]: the latest first.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(
             AuditEntry,

@@ -24,7 +24,9 @@ class OutcomeCalls(Caller):
         wanted = list(dict.fromkeys(ids))
         wait = timedelta(seconds=30) if max_wait is None else max_wait
         if not timedelta() <= wait <= timedelta(days=1):
-            raise ValueError(f"max_wait is {wait}: pass at most one day, and call again to wait longer")
+            raise ValueError(
+                f"max_wait is {wait}: pass at most one day, and call again to wait longer"
+            )
         until = monotonic() + wait.total_seconds()
         pause = 0.01
         while True:

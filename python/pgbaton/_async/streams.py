@@ -80,25 +80,26 @@ class Streams(WorkerCalls):
         lease: Interval | None = None,
         listen_dsn: str | None = None,
     ) -> AsyncIterator[list[ClaimedJob]]:
-        """Pushes jobs to its consumer as soon as they are there and it may have more.
+        """Pushes jobs to the consumer as soon as they are claimable and it has capacity.
 
         Each stream has its own capacity. It falls when jobs are assigned, before they are
-        delivered, and rises when a job ends, however it ends: by a call of this client at once,
-        by somebody else's within a second or so. Leases are extended while the stream lives.
+        delivered, and rises when a job ends, however it ends: immediately after a call of this
+        client, and within about a second after any other. Leases are extended while the stream
+        lives.
 
-        The stream ends when the iteration does (`break`, better inside `contextlib.aclosing`),
-        when its task is cancelled, when the client is closed, or with the error of a call. Jobs
-        that were assigned and not delivered then go back with a message that says so.
+        The stream ends when the iteration does (`break`, better inside `contextlib.aclosing`), when
+        its task is cancelled, when the client is closed, or with the error of a call. Jobs that
+        were assigned and not delivered are then released with a message that says so.
 
         Args:
             worker_id (str): the assignee, 1 to 255 bytes, of one process at a time.
             tags (Iterable[str]): only jobs that carry all of them; default all jobs.
             max_assigned_jobs (int): jobs assigned at once; default 10.
-            queues (Iterable[str]): where from; default all.
-            job_types (Iterable[str]): only these; default all.
+            queues (Iterable[str]): the queues to claim from; default all.
+            job_types (Iterable[str]): only these job types; default all.
             lease (timedelta): how long a job is held without being extended; default the queue's.
-            listen_dsn (str): a way to listen for notifications; default the client's dsn. A client
-                with a pool or connection has none: it looks for jobs every second.
+            listen_dsn (str): the DSN for listening to notifications; default the client's dsn. A
+                client with a pool or connection has none: it polls every second.
 
         Returns:
             AsyncIterator[list[ClaimedJob]]: batches of jobs that run now.
@@ -276,7 +277,9 @@ class JobStream:
                 JobReport(id, token, "released", error_message=UNDELIVERED) for id in ids
             )
         except psycopg.Error as error:
-            log.warning("could not release jobs %s; they return when their leases expire: %s", ids, error)
+            log.warning(
+                "could not release jobs %s; they return when their leases expire: %s", ids, error
+            )
 
     # What calls of the client tell
 

@@ -42,7 +42,7 @@ from pgbaton.models import (
 
 
 class WorkerCalls(Caller):
-    """Role pgbaton_worker. Delivery is at least once: a handler must bear a second run."""
+    """Role pgbaton_worker. Delivery is at least once: a handler must tolerate a second run."""
 
     async def claim_job_batch(
         self,
@@ -57,15 +57,15 @@ class WorkerCalls(Caller):
 
         Args:
             worker_id (str): name of the worker, 1 to 255 bytes.
-            queues (Iterable[str]): where from; default all.
-            job_types (Iterable[str]): only these; default all.
+            queues (Iterable[str]): the queues to claim from; default all.
+            job_types (Iterable[str]): only these job types; default all.
             tags (Iterable[str]): only jobs that carry all of them; default {}.
-            batch_size (int): jobs at most, 1 to 100000; default 10.
+            batch_size (int): maximum number of jobs, 1 to 100000; default 10.
             lease (timedelta): how long they are held; default the queue's.
 
         Returns:
-            list[ClaimedJob]: by priority, then in line, all with the same lease_token; empty if
-            none are claimable.
+            list[ClaimedJob]: by priority, then in queue order, all with the same lease_token; empty
+            if none are claimable.
 
         Raises:
             UnknownQueue: there is no such queue.
@@ -83,18 +83,18 @@ class WorkerCalls(Caller):
         )
 
     async def start_jobs(self, job_ids: Iterable[int], lease_token: int) -> list[Verdict]:
-        """Says that claimed jobs now run; sets started_at the first time.
+        """Marks claimed jobs as started; sets started_at the first time.
 
         Args:
-            job_ids (Iterable[int]): which.
-            lease_token (int): of the claim.
+            job_ids (Iterable[int]): the jobs' ids.
+            lease_token (int): the claim's token.
 
         Returns:
             list[Verdict]: one for each id in input order: ok, cancel_requested (stop and
             acknowledge), lease_lost, invalid_state or not_found.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None.
+            psycopg.errors.NullValueNotAllowed: an argument or id is None.
         """
         return await self._rows(
             Verdict,
@@ -110,11 +110,11 @@ class WorkerCalls(Caller):
         current_stage: str | None = None,
         events_count: int | None = None,
     ) -> str:
-        """Notes how far a job is; what is not given stays as it is.
+        """Records a job's progress; omitted fields are unchanged.
 
         Args:
-            job_id (int): which.
-            lease_token (int): of the claim.
+            job_id (int): the job's id.
+            lease_token (int): the claim's token.
             progress (int): percent, 0 to 100; default unchanged.
             current_stage (str): what it is doing; default unchanged.
             events_count (int): events so far; default unchanged.
@@ -125,7 +125,7 @@ class WorkerCalls(Caller):
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it is not running.
-            LeaseLost: somebody else has it.
+            LeaseLost: another worker holds it.
             psycopg.errors.InvalidParameterValue: an argument is out of range.
         """
         return await self._value(
@@ -140,11 +140,11 @@ class WorkerCalls(Caller):
     async def extend_leases(
         self, job_ids: Iterable[int], lease_token: int, lease: Interval | None = None
     ) -> list[Verdict]:
-        """Holds claimed jobs for another lease from now on.
+        """Extends the leases of claimed jobs, counting from now.
 
         Args:
-            job_ids (Iterable[int]): which.
-            lease_token (int): of the claim.
+            job_ids (Iterable[int]): the jobs' ids.
+            lease_token (int): the claim's token.
             lease (timedelta): how long; default the queue's.
 
         Returns:
@@ -152,7 +152,7 @@ class WorkerCalls(Caller):
             and acknowledge), lease_lost, invalid_state or not_found.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None.
+            psycopg.errors.NullValueNotAllowed: an argument or id is None.
             psycopg.errors.InvalidParameterValue: the lease is out of range.
         """
         return await self._rows(
@@ -165,17 +165,17 @@ class WorkerCalls(Caller):
     async def complete_job(
         self, job_id: int, result: Json = None, lease_token: int | None = None
     ) -> None:
-        """Ends a job as completed.
+        """Marks a job as completed.
 
         Args:
-            job_id (int): which.
-            result (Json): what to keep of it; default none.
-            lease_token (int): of the claim; required in a FIFO queue. Default: not checked.
+            job_id (int): the job's id.
+            result (Json): the result to store; default none.
+            lease_token (int): the claim's token; required in a FIFO queue. Default: not checked.
 
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it is not running, for example completed before.
-            LeaseLost: somebody else has it, or it holds a key and there is no lease_token.
+            LeaseLost: another worker holds it, or it holds a key and there is no lease_token.
             PayloadTooLarge: the result has more than 16 MB, 500 levels or 4,000 digits of a number.
         """
         await self._run(
@@ -191,11 +191,11 @@ class WorkerCalls(Caller):
         lease_token: int | None = None,
         results: Iterable[Json] | None = None,
     ) -> list[Verdict]:
-        """Ends jobs as completed; one that is refused does not hinder the others.
+        """Marks jobs as completed; a refused job does not affect the others.
 
         Args:
-            job_ids (Iterable[int]): which.
-            lease_token (int): of the claim; required in a FIFO queue. Default: not checked.
+            job_ids (Iterable[int]): the jobs' ids.
+            lease_token (int): the claim's token; required in a FIFO queue. Default: not checked.
             results (Iterable[Json]): one for each job, None for none; default none.
 
         Returns:
@@ -203,7 +203,7 @@ class WorkerCalls(Caller):
             not_found.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None in job_ids.
+            psycopg.errors.NullValueNotAllowed: job_ids contains None.
             psycopg.errors.ArraySubscriptError: job_ids and results differ in length.
             PayloadTooLarge: a result has more than 16 MB, 500 levels or 4,000 digits of a number;
                 then none is completed.
@@ -228,20 +228,20 @@ class WorkerCalls(Caller):
         lease: Interval | None = None,
         results: Iterable[Json] | None = None,
     ) -> NextJobs:
-        """Ends the jobs of the last batch as completed and leases the next one, in one call.
+        """Completes the jobs of the last batch and claims the next batch, in one call.
 
-        What `complete_jobs` and then `claim_job_batch` do, in one transaction: a key that a job
-        held is passed on before the claim. A claim that fails does not take the completions back:
-        it brings no jobs and a warning of the server, and the next claim raises.
+        Equivalent to `complete_jobs` followed by `claim_job_batch`, in one transaction: a key that
+        a job held is passed on before the claim. A claim that fails does not undo the completions:
+        it returns no jobs, the server sends a warning, and the next claim raises.
 
         Args:
             job_ids (Iterable[int]): completed ones; empty to claim only.
-            lease_token (int): of their claim; None: not checked, which a FIFO queue refuses.
+            lease_token (int): their claim's token; None: not checked, which a FIFO queue refuses.
             worker_id (str): name of the worker, 1 to 255 bytes.
-            queues (Iterable[str]): where from; default all.
-            job_types (Iterable[str]): only these; default all.
+            queues (Iterable[str]): the queues to claim from; default all.
+            job_types (Iterable[str]): only these job types; default all.
             tags (Iterable[str]): only jobs that carry all of them; default {}.
-            batch_size (int): jobs at most, 1 to 100000; default 10.
+            batch_size (int): maximum number of jobs, 1 to 100000; default 10.
             lease (timedelta): how long they are held; default the queue's.
             results (Iterable[Json]): one for each of job_ids, None for none; default none.
 
@@ -251,7 +251,7 @@ class WorkerCalls(Caller):
 
         Raises:
             UnknownQueue: there is no such queue, and no job_ids were given.
-            psycopg.errors.NullValueNotAllowed: a None in job_ids.
+            psycopg.errors.NullValueNotAllowed: job_ids contains None.
             psycopg.errors.InvalidParameterValue: an argument is out of range or an empty list.
             psycopg.errors.ArraySubscriptError: job_ids and results differ in length.
             PayloadTooLarge: a result has more than 16 MB, 500 levels or 4,000 digits of a number;
@@ -290,9 +290,9 @@ class WorkerCalls(Caller):
             subscriptions (Iterable[Subscription]): pairs of queue and job type, where None matches
                 all; default all jobs.
             tags (Iterable[str]): only jobs that carry all of them; default {}.
-            batch_size (int): jobs or key batches at most, 0 to 100000; default 10.
+            batch_size (int): maximum number of jobs or key batches, 0 to 100000; default 10.
             lease (timedelta): how long they are held; default the queue's.
-            key_batch_size (int): consecutive jobs of a FIFO key at most, 1 to 1000; default 1.
+            key_batch_size (int): maximum consecutive jobs of a FIFO key, 1 to 1000; default 1.
 
         Returns:
             Exchange: the state of each reported job, the new jobs, and the time to wait.
@@ -314,13 +314,13 @@ class WorkerCalls(Caller):
         return exchange(*await self._call("report_and_claim", {}, optional, ExchangeRow))
 
     async def complete_claim(self, lease_token: int) -> int:
-        """Ends all jobs that a claim still holds as completed.
+        """Completes all jobs that a claim still holds.
 
         Args:
-            lease_token (int): of the claim.
+            lease_token (int): the claim's token.
 
         Returns:
-            int: how many; 0 when nothing is left or the lease was lost.
+            int: the number of jobs; 0 when nothing is left or the lease was lost.
 
         Raises:
             psycopg.errors.NullValueNotAllowed: lease_token is None.
@@ -330,12 +330,12 @@ class WorkerCalls(Caller):
     async def claimed_jobs(
         self, lease_token: int, first_id: int | None = None, last_id: int | None = None
     ) -> list[ClaimedJob]:
-        """Reads what a claim still holds, for one that is worked off by several processes.
+        """Reads the jobs that a claim still holds, so that several processes can share them.
 
         Args:
-            lease_token (int): of the claim.
-            first_id (int): of a range of ids; default from the first.
-            last_id (int): of that range, included; default to the last.
+            lease_token (int): the claim's token.
+            first_id (int): the start of a range of ids; default from the first.
+            last_id (int): the end of that range, inclusive; default to the last.
 
         Returns:
             list[ClaimedJob]: as claim_job_batch returned them.
@@ -382,11 +382,11 @@ class WorkerCalls(Caller):
     async def parent_outcomes(
         self, job_id: int, lease_token: int | None = None
     ) -> list[JobOutcome]:
-        """How the jobs ended for which a running job has waited, with results and errors.
+        """The outcomes of a running job's dependencies, with results and errors.
 
         Args:
             job_id (int): the job that runs.
-            lease_token (int): of the claim; default: not checked.
+            lease_token (int): the claim's token; default: not checked.
 
         Returns:
             list[JobOutcome]: in the order of their ids; none for a job that waited for none.
@@ -415,13 +415,13 @@ class WorkerCalls(Caller):
         """Ends an attempt of a job with an error.
 
         Args:
-            job_id (int): which.
+            job_id (int): the job's id.
             error_message (str): what went wrong, not empty.
-            lease_token (int): of the claim; required in a FIFO queue. Default: not checked.
-            retryable (bool): whether another attempt makes sense; default true.
-            retry_in (timedelta): wait before it; default the job's or the queue's.
-            error_stack (str): where it went wrong, of which 65,536 characters are kept for
-                job_attempts; default none.
+            lease_token (int): the claim's token; required in a FIFO queue. Default: not checked.
+            retryable (bool): whether the job may be retried; default true.
+            retry_in (timedelta): delay before the retry; default the job's or the queue's.
+            error_stack (str): a stack trace, of which 65,536 characters are kept for job_attempts;
+                default none.
 
         Returns:
             JobState: retry, or failed when no attempt is left or retryable is false.
@@ -429,7 +429,7 @@ class WorkerCalls(Caller):
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it is not running.
-            LeaseLost: somebody else has it, or it holds a key and there is no lease_token.
+            LeaseLost: another worker holds it, or it holds a key and there is no lease_token.
             psycopg.errors.InvalidParameterValue: an empty message or a retry_in out of range.
         """
         return await self._value(
@@ -450,22 +450,22 @@ class WorkerCalls(Caller):
         retryable: bool | None = None,
         error_stacks: Iterable[str | None] | None = None,
     ) -> list[Verdict]:
-        """Ends an attempt of each job with its error; a refused one does not hinder the others.
+        """Ends an attempt of each job with its error; a refused job does not affect the others.
 
         Args:
-            job_ids (Iterable[int]): which.
+            job_ids (Iterable[int]): the jobs' ids.
             error_messages (Iterable[str]): one for each job, not empty.
-            lease_token (int): of the claim; required in a FIFO queue. Default: not checked.
-            retryable (bool): whether another attempt makes sense; default true.
-            error_stacks (Iterable[str | None]): where each went wrong, of which 65,536 characters
-                are kept for job_attempts; default none.
+            lease_token (int): the claim's token; required in a FIFO queue. Default: not checked.
+            retryable (bool): whether the job may be retried; default true.
+            error_stacks (Iterable[str | None]): a stack trace for each job, of which 65,536
+                characters are kept for job_attempts; default none.
 
         Returns:
             list[Verdict]: one for each id in input order: ok, lease_lost, invalid_state or
             not_found.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None in job_ids.
+            psycopg.errors.NullValueNotAllowed: job_ids contains None.
             psycopg.errors.InvalidParameterValue: an empty message.
             psycopg.errors.ArraySubscriptError: job_ids and error_messages, or error_stacks,
                 differ in length.
@@ -486,22 +486,22 @@ class WorkerCalls(Caller):
         run_in: Interval | None = None,
         error_message: str | None = None,
     ) -> list[Verdict]:
-        """Gives claimed jobs back, in their old place, without counting the attempt.
+        """Releases claimed jobs to their original position without counting the attempt.
 
         A FIFO job keeps its key.
 
         Args:
-            job_ids (Iterable[int]): which.
-            lease_token (int): of the claim.
+            job_ids (Iterable[int]): the jobs' ids.
+            lease_token (int): the claim's token.
             run_in (timedelta): when they are claimable again; default 0, at once.
-            error_message (str): what is kept as the last error of each; default unchanged.
+            error_message (str): stored as the last error of each job; default unchanged.
 
         Returns:
             list[Verdict]: one for each id in input order: ok, lease_lost, invalid_state or
             not_found.
 
         Raises:
-            psycopg.errors.NullValueNotAllowed: a None.
+            psycopg.errors.NullValueNotAllowed: an argument or id is None.
             psycopg.errors.InvalidParameterValue: run_in is out of range.
         """
         return await self._rows(
@@ -518,15 +518,15 @@ class WorkerCalls(Caller):
         """Ends a running or recovered job as stopped: it is not run again.
 
         Args:
-            job_id (int): which.
-            error_message (str): why; default ''.
-            lease_token (int): of the claim; required in a FIFO queue, where the next job of the
-                key then runs. Default: not checked.
+            job_id (int): the job's id.
+            error_message (str): the reason; default ''.
+            lease_token (int): the claim's token; required in a FIFO queue, where the next job of
+                the key then runs. Default: not checked.
 
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it is not running.
-            LeaseLost: somebody else has it, or it holds a key and there is no lease_token.
+            LeaseLost: another worker holds it, or it holds a key and there is no lease_token.
         """
         await self._run(
             "stop_job",
@@ -541,14 +541,14 @@ class WorkerCalls(Caller):
         """Ends a job that failed while it was being cancelled: stopped, one retry counted.
 
         Args:
-            job_id (int): which.
+            job_id (int): the job's id.
             error_message (str): what went wrong, not empty.
-            lease_token (int): of the claim; required in a FIFO queue. Default: not checked.
+            lease_token (int): the claim's token; required in a FIFO queue. Default: not checked.
 
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it is not being cancelled.
-            LeaseLost: somebody else has it, or it holds a key and there is no lease_token.
+            LeaseLost: another worker holds it, or it holds a key and there is no lease_token.
             psycopg.errors.InvalidParameterValue: an empty message.
         """
         await self._run(
@@ -558,13 +558,13 @@ class WorkerCalls(Caller):
         )
 
     async def mark_job_unknown_stopped(self, job_id: int, error_message: str | None = None) -> None:
-        """Ends a job of which nobody knows whether it still runs, as unknown_stopped.
+        """Ends a job as unknown_stopped, when it is unknown whether it is still running.
 
         If it held its key, the next job runs. Its own late completion is still accepted.
 
         Args:
-            job_id (int): which.
-            error_message (str): why; default ''.
+            job_id (int): the job's id.
+            error_message (str): the reason; default ''.
 
         Raises:
             UnknownJob: there is no such job.
@@ -579,18 +579,18 @@ class WorkerCalls(Caller):
     async def acknowledge_cancellation(
         self, job_id: int, was_executing: bool, lease_token: int | None = None
     ) -> None:
-        """The worker's answer to a cancellation; the next job of its key runs.
+        """Acknowledges a job's cancellation; the next job of its key runs.
 
         Args:
-            job_id (int): which.
+            job_id (int): the job's id.
             was_executing (bool): true when the worker had it, which ends as stopped; false when
                 it did not know it, which ends as unknown_stopped.
-            lease_token (int): of the claim; required in a FIFO queue. Default: not checked.
+            lease_token (int): the claim's token; required in a FIFO queue. Default: not checked.
 
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it is not being cancelled.
-            LeaseLost: somebody else has it, or it holds a key and there is no lease_token.
+            LeaseLost: another worker holds it, or it holds a key and there is no lease_token.
             psycopg.errors.NullValueNotAllowed: was_executing is None.
         """
         await self._run(
@@ -602,15 +602,15 @@ class WorkerCalls(Caller):
     async def worker_heartbeat(
         self, worker_id: str, capacity: int | None = None, tags: Iterable[str] | None = None
     ) -> list[int]:
-        """Notes that a worker lives.
+        """Records that a worker is alive.
 
         Args:
             worker_id (str): name of the worker, 1 to 255 bytes.
             capacity (int): jobs it can run at once; default unknown.
-            tags (Iterable[str]): what it asks for; default {}.
+            tags (Iterable[str]): the tags that it filters by; default {}.
 
         Returns:
-            list[int]: ids of its jobs that somebody cancelled: stop them and acknowledge.
+            list[int]: ids of its jobs that were cancelled: stop them and acknowledge.
 
         Raises:
             psycopg.errors.InvalidParameterValue: an argument is out of range.
@@ -624,7 +624,7 @@ class WorkerCalls(Caller):
         )
 
     async def unregister_worker(self, worker_id: str) -> bool:
-        """Notes that a worker has stopped, so that `list_workers` no longer shows it.
+        """Records that a worker has stopped, so that `list_workers` no longer shows it.
 
         Args:
             worker_id (str): name of the worker, 1 to 255 bytes.
@@ -641,13 +641,13 @@ class WorkerCalls(Caller):
         """Takes all jobs from a worker.
 
         Running ones run again (failed when no attempt is left), those being cancelled end as
-        unknown_stopped. What the worker still sends with its old lease is refused.
+        unknown_stopped. Later calls of the worker with its old lease are refused.
 
         Args:
             worker_id (str): name of the worker, 1 to 255 bytes.
 
         Returns:
-            int: how many.
+            int: the number of jobs affected.
 
         Raises:
             psycopg.errors.InvalidParameterValue: the name is empty or too long.
@@ -662,26 +662,26 @@ class WorkerCalls(Caller):
         tags: Iterable[str] | None = None,
         max_wait: Interval | None = None,
     ) -> Sleep:
-        """Says that a worker goes to sleep until there is work for it.
+        """Registers an idle worker to be notified when there is work for it.
 
-        It listens on the channel first, on a connection of its own, calls this in a transaction
-        of its own, sleeps until it is notified or the wait is over, and claims.
+        The worker listens on the channel first, on a connection of its own, calls this in a
+        transaction of its own, sleeps until it is notified or the wait is over, and claims.
 
         Args:
             worker_id (str): name of the worker, 1 to 255 bytes.
-            queues (Iterable[str]): where it claims from; default all.
-            job_types (Iterable[str]): only these; default all.
+            queues (Iterable[str]): the queues that it claims from; default all.
+            job_types (Iterable[str]): only these job types; default all.
             tags (Iterable[str]): only jobs that carry all of them; default {}.
-            max_wait (timedelta): how long at most; a job that is enqueued in a transaction open
-                at this moment may not notify. Default 30 seconds.
+            max_wait (timedelta): the longest sleep; a job that is enqueued in a transaction open at
+                this moment may not notify. Default 30 seconds.
 
         Returns:
-            Sleep: the channel and how long: 0 when there is work now, never longer than until
-            the next job is due.
+            Sleep: the channel and the time to sleep: 0 when there is work now, never longer than
+            until the next job is due.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: an argument is out of range or an empty list.
         """
         return await self._row(
@@ -733,11 +733,12 @@ class WorkerCalls(Caller):
         under READ COMMITTED, as a client with a DSN does: another level leaves unused lanes.
 
         Args:
-            once_a_minute (bool): skip when anybody did it since the full minute, as each Worker
-                asks for it; default false.
+            once_a_minute (bool): skip if any session has run it in the current minute; every Worker
+                passes this; default false.
 
         Returns:
-            dict[str, Any]: what it did; {"skipped": ...} when another session is at it, or did it.
+            dict[str, Any]: what it did; {"skipped": ...} when another session is running it, or
+                already has.
         """
         return await self._value(
             json_object, "run_maintenance", {}, once_a_minute=boolean(once_a_minute)

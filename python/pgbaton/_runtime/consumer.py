@@ -136,7 +136,9 @@ class Consumer:
             for task in late:
                 task.cancel()
             if rounds > 1:
-                self.context.log.worker(logging.WARNING, "broken off", "got no response; aborting its connections")
+                self.context.log.worker(
+                    logging.WARNING, "broken off", "got no response; aborting its connections"
+                )
                 self.context.database.break_off()
                 self.context.timer_database.break_off()
                 self.renewer.spare.break_off()

@@ -67,7 +67,9 @@ class Database(OwnConnection):
                 if error.diag.source_function != "RevalidateCachedQuery":
                     raise
                 await self.close()
-                raise psycopg.OperationalError("an upgrade invalidated a prepared statement") from error
+                raise psycopg.OperationalError(
+                    "an upgrade invalidated a prepared statement"
+                ) from error
             except psycopg.OperationalError as error:
                 if self._has_given_up:
                     raise psycopg.OperationalError("a call got no response") from error
@@ -120,7 +122,11 @@ class Database(OwnConnection):
     async def _note_outage(self, error: psycopg.Error) -> None:
         self._is_away = True
         reason = str(error).partition("\n")[0]
-        what = "is backing off after repeated transaction conflicts" if is_tie(error) else "cannot use the database"
+        what = (
+            "is backing off after repeated transaction conflicts"
+            if is_tie(error)
+            else "cannot use the database"
+        )
         self._log.worker(logging.WARNING, "lost database", f"{what}: {reason}")
         if error.sqlstate == STANDBY:
             await self.disconnect()

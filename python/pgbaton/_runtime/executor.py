@@ -95,7 +95,9 @@ class Executor:
             run.cancel("shutdown")
         outcome = outcome_without_call(run)
         if outcome is None and not REGISTRY.enter(slot):
-            message = "is deferred for a second: a handler that lost its lease is still running its key"
+            message = (
+                "is deferred for a second: a handler that lost its lease is still running its key"
+            )
             self._log.job(logging.WARNING, "key is busy", run.job, message)
             return Released(BUSY_KEY_DELAY)
         return outcome
@@ -125,7 +127,9 @@ class Executor:
     def _settle(self, slot: Slot, run: Run, outcome: Outcome, goes_on: bool = False) -> None:
         slot.runs.popleft()
         if run.is_lost:
-            self._log.job(logging.WARNING, "dropped", run.job, "lost its lease: its outcome is dropped")
+            self._log.job(
+                logging.WARNING, "dropped", run.job, "lost its lease: its outcome is dropped"
+            )
         else:
             self._reporter.add(slot, run, outcome)
         if not goes_on and not (slot.runs and isinstance(outcome, Completed)):

@@ -31,7 +31,7 @@ Lifespan: TypeAlias = Callable[[], Surrounding]
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """An attempt that failed, as the hooks `on_error` and `on_failed_for_good` are told."""
+    """A failed attempt, as passed to the hooks `on_error` and `on_failed_for_good`."""
 
     job: RunningJob
     """`job.attempt` of `job.max_attempts`."""
@@ -39,9 +39,9 @@ class Failure:
     """What the handler raised; None if it raised nothing, as when its process was killed, or if
     the exception cannot leave its process."""
     message: str
-    """What is kept as the job's error."""
+    """The message stored as the job's error."""
     is_final: bool
-    """Whether the job failed for good; else it runs again."""
+    """Whether the job failed permanently; else it runs again."""
 
 
 Observer: TypeAlias = Callable[[Failure], Any]
@@ -176,9 +176,7 @@ class Life:
         if not self._task.done():
             _, late = await asyncio.wait([self._task], timeout=seconds)
             if late:
-                log.warning(
-                    "lifespan shutdown took longer than %.0f s: interrupted", seconds
-                )
+                log.warning("lifespan shutdown took longer than %.0f s: interrupted", seconds)
                 self._task.cancel()
                 await asyncio.wait(late, timeout=seconds)
         if self._task.done() and not self._task.cancelled() and self._state.done():

@@ -53,8 +53,8 @@ class Fail(Exception):
 
     Args:
         message (str): what went wrong, for the operator.
-        permanent (bool): whether another attempt makes no sense; default true. False is the
-            same as any other exception.
+        permanent (bool): whether to fail without further attempts; default true. False is the same
+            as any other exception.
     """
 
     def __init__(self, message: str = "the handler gave up", *, permanent: bool = True) -> None:
@@ -63,7 +63,7 @@ class Fail(Exception):
 
 
 class Snooze(Exception):
-    """Raised by a handler: not now. The job goes back to its place, the attempt is not counted.
+    """Raised by a handler to defer the job. It keeps its position and uses no attempt.
 
     A FIFO job keeps its key meanwhile.
 

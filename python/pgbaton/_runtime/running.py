@@ -28,7 +28,7 @@ FIELDS = attrgetter(*ClaimedJob.__dataclass_fields__)
 
 
 class RunningJob(ClaimedJob):
-    """What a handler is given: the claimed job, and what it may ask and say while it runs."""
+    """A handler's argument: the claimed job, with cancellation and progress reporting."""
 
     __slots__ = ("_run",)
     if TYPE_CHECKING:  # no column of the row that it is made of
@@ -46,8 +46,8 @@ class RunningJob(ClaimedJob):
 
     @property
     def cancel_requested(self) -> bool:
-        """Whether the handler should stop, because somebody cancelled the job, the worker shuts
-        down or lost the lease, or the timeout is over. A handler that returns after it has seen
+        """Whether the handler should stop, because the job was cancelled, the worker is shutting
+        down or lost the lease, or the timeout has passed. A handler that returns after it has seen
         this true is taken to have stopped."""
         if self._run.cancel_reason is None:
             return False
@@ -69,7 +69,7 @@ class RunningJob(ClaimedJob):
         current_stage: str | None = None,
         events_count: int | None = None,
     ) -> None:
-        """Notes how far the job is; the worker sends the latest to the server every second.
+        """Records the job's progress; the worker sends the latest to the server every second.
 
         Args:
             progress (int): percent, 0 to 100; default unchanged.
@@ -100,13 +100,13 @@ CURRENT: ContextVar[RunningJob] = ContextVar("pgbaton_job")
 
 
 def current_job() -> RunningJob:
-    """The job whose handler calls this, however deep in its functions.
+    """The job of the running handler, from anywhere in its call stack.
 
     Returns:
-        RunningJob: as a handler of `Worker.handler` is given it.
+        RunningJob: as passed to a handler of `Worker.handler`.
 
     Raises:
-        LookupError: no handler is running here: the function was called by somebody else.
+        LookupError: it was called outside a handler.
     """
     try:
         return CURRENT.get()

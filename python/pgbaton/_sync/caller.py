@@ -29,7 +29,7 @@ NOTHING = nullcontext()
 
 
 class Pool(Protocol):
-    """What a client needs of a pool; psycopg_pool.ConnectionPool has it."""
+    """The pool interface of a client; psycopg_pool.ConnectionPool implements it."""
 
     def connection(self) -> AbstractContextManager[psycopg.Connection[Any]]:
         """Lends a connection for a call and commits it afterwards."""
@@ -177,8 +177,8 @@ class Caller:
             return
         if not isinstance(self._pool, OwnConnection):
             raise psycopg.InterfaceError(
-                f"the connection or pool of this client is that of process {self._pid}, from which"
-                " this one was forked: make a client in each process"
+                f"this client's connection or pool belongs to process {self._pid}, from which this"
+                " process was forked: create a client in each process"
             )
         self._pid = os.getpid()
         self._leave_parent()

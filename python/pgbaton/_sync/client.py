@@ -37,7 +37,7 @@ class Client(
 ):
     """Calls pgbaton in one database.
 
-    Exactly one of the three says how:
+    Pass exactly one of these three:
 
     Args:
         dsn (str | Callable[[], str]): connection string or URL, or a function that returns one
@@ -51,19 +51,19 @@ class Client(
         pool (Pool): for example psycopg_pool.ConnectionPool. Each call borrows a
             connection and is a transaction of its own.
 
-    And, with any of them:
+    With any of them:
 
     Args:
-        encode (Callable): makes JSON of each payload and result that is passed to the client, for
-            example Codec().encode; what fails is a CodecError, and nothing was sent. What comes
-            back is JSON, as it is stored. Default: they are JSON already.
+        encode (Callable): converts each payload and result that is passed to the client to JSON,
+            for example Codec().encode; a failure raises CodecError, and nothing is sent. Returned
+            values are the stored JSON. Default: they are JSON already.
 
-    An argument that is left out, or None, leaves the default to the server. Durations are
-    timedelta or interval text such as '1 month', instants are aware datetimes, durations come
-    back as timedelta (a month as 30 days), payloads and results as what json.loads makes.
+    An argument that is left out, or None, leaves the default to the server. Durations are timedelta
+    or interval text such as '1 month', timestamps are aware datetimes, durations come back as
+    timedelta (a month as 30 days), payloads and results as json.loads returns them.
 
-    In a forked process a client of a DSN connects anew; one of your connection or pool raises
-    psycopg.InterfaceError there.
+    In a forked process a client with a DSN reconnects; one with your connection or pool raises
+    psycopg.InterfaceError.
 
     With a DSN or a connection, threads may share a client and take turns, since one
     connection does one thing at a time; with a pool they work in parallel.
@@ -93,7 +93,7 @@ class Client(
         super().__init__(self._own or borrowed or pool, encode)  # type: ignore[arg-type]
 
     def close(self) -> None:
-        """Ends the client; closes its connection if it opened one, never yours."""
+        """Closes the client, and its connection if it opened one; never closes yours."""
         self._closed = True
         if self._own is not None:
             self._own.close()

@@ -68,7 +68,7 @@ class InsightCalls(Caller):
         """Dead letters grouped by their error, ignoring ids and numbers. Needs pgbaton_operator.
 
         Args:
-            queue (str): this one only; default all.
+            queue (str): only this queue; default all.
             max_jobs (int): group this many of the latest, up to 1,000,000; default 100000.
 
         Returns:
@@ -101,10 +101,10 @@ class InsightCalls(Caller):
         """`live_stats` at a bounded cost: counts of 10,000 or more are estimates.
 
         Args:
-            queue (str): this one only; default all.
+            queue (str): only this queue; default all.
 
         Returns:
-            list[LiveStat]: by name.
+            list[LiveStat]: sorted by name.
 
         Raises:
             UnknownQueue: there is no such queue.

@@ -58,54 +58,56 @@ class ProducerCalls(OutcomeCalls):
         debounce: Interval | None = None,
         max_wait: Interval | None = None,
     ) -> int:
-        """Adds a job. It is there when the transaction commits.
+        """Adds a job. It becomes visible when the transaction commits.
 
         Args:
-            queue (str): where to.
+            queue (str): the destination queue.
             payload (Json): any JSON value up to 16 MB and 500 levels, None is the JSON null;
                 default {}.
             priority (int): larger runs first (150 and 30 are usual for urgent and background work);
                 it orders keys, never jobs of one key. Default 100.
             singleton_key (str): required in a FIFO queue, whose jobs of one key run in enqueue
                 order; up to 1024 bytes. Default none.
-            job_type (str): workers may ask for it; default ''.
-            tags (Iterable[str]): workers may ask for them, in any order; default {}.
-            run_at (datetime): not before, aware; default at once. In a FIFO queue such a job
-                holds up its key.
-            delay (timedelta): not before this time from now, instead of run_at; default none.
-            max_attempts (int): runs at most; default the queue's.
+            job_type (str): workers can filter by it; default ''.
+            tags (Iterable[str]): workers can filter by them, in any order; default {}.
+            run_at (datetime): the earliest start, an aware datetime; default at once. In a FIFO
+                queue such a job blocks its key.
+            delay (timedelta): the earliest start as a delay from now, instead of run_at; default
+                none.
+            max_attempts (int): maximum attempts; default the queue's.
             retry_delay (timedelta): wait before a retry; default the queue's.
             retry_backoff (bool): whether the wait grows; default the queue's.
             backoff_schedule (Iterable[timedelta]): wait after each attempt; n waits mean n
                 retries. Default the queue's.
-            keys_if_undelivered (list[list[str]]): key paths under which the payload is stored
-                when the job fails for good; default none.
+            keys_if_undelivered (list[list[str]]): key paths under which the payload is stored when
+                the job fails permanently; default none.
             dedup_id (str): an id of your own, so that the call may be repeated; default none.
-            on_duplicate (str): what to do when the queue knows the dedup_id, or its policy
-                allows no further job of the key: error, skip (return the earlier job's id) or
-                replace (take the place of the earlier job if nobody has claimed it, else stand
-                behind it; enqueue_jobs says which); default error.
-            headers (Mapping[str, str]): texts that travel with the job, up to 4 kB; the current
+            on_duplicate (str): what to do when the dedup_id already exists in the queue, or its
+                policy allows no further job of the key: error, skip (return the earlier job's id)
+                or replace (take the place of the earlier job if it is unclaimed, else queue behind
+                it; enqueue_jobs says which); default error.
+            headers (Mapping[str, str]): strings stored with the job, up to 4 kB; the current
                 OpenTelemetry span adds its trace context. Default none.
-            after (Iterable[int]): ids of up to 100,000 jobs of any queue: this one is not
-                claimable until all of them have completed. In a FIFO queue it holds up its key
-                meanwhile. Default none.
-            on_failed (str): what becomes of it when one of those fails for good or ends
-                otherwise: wait (an operator retries or skips that one; see blocked_jobs), cancel
+            after (Iterable[int]): ids of up to 100,000 jobs of any queue: this one is not claimable
+                until all of them have completed. In a FIFO queue it blocks its key meanwhile.
+                Default none.
+            on_failed (str): what happens when one of those fails permanently or finishes without
+                completing: wait (an operator retries or skips that one; see blocked_jobs), cancel
                 or run; default wait.
             debounce (timedelta): with replace, instead of run_at: the job runs when no other has
-                replaced it for so long; default none.
-            max_wait (timedelta): but so long after the first of these jobs at the latest; longer
-                than debounce. Default: there is no such limit.
+                replaced it for this long; default none.
+            max_wait (timedelta): with debounce: the longest delay after the first of these jobs;
+                must exceed debounce. Default: there is no such limit.
 
         Returns:
-            int: the job's id. Ids identify; they do not say who came first.
+            int: the job's id. Ids do not imply an order.
 
         Raises:
             UnknownQueue: there is no such queue.
-            UnknownJob: a job of after is not known.
+            UnknownJob: a job in after does not exist.
             KeyRequired: a FIFO queue and no singleton_key.
-            DuplicateJob: the dedup_id is known, or the policy allows no further job of the key.
+            DuplicateJob: the dedup_id already exists, or the policy allows no further job of the
+                key.
             TooManyLanes: too many combinations of priority, job_type and tags.
             PayloadTooLarge: it is above 16 MB, deeper than 500 levels or has a number of more than
                 4,000 digits, or headers are above 4 kB.
@@ -145,9 +147,10 @@ class ProducerCalls(OutcomeCalls):
         policy of the queue does not allow: those are rejected one by one.
 
         Args:
-            queue (str): where to.
+            queue (str): the destination queue.
             jobs (Iterable[NewJob]): dicts with the keyword arguments of enqueue_job; and
-                after_ordinals, places of earlier jobs of the list, from 1, for which one waits.
+                after_ordinals, the 1-based positions of earlier jobs in the list that a job depends
+                on.
 
         Returns:
             list[EnqueueOutcome]: one for each job in input order.
@@ -178,18 +181,18 @@ class ProducerCalls(OutcomeCalls):
         run_at: datetime | None = None,
         headers: Mapping[str, str] | None = None,
     ) -> list[int]:
-        """Adds many jobs with the same options, the fast way; all or nothing.
+        """Adds many jobs with the same options, by the fast path; all or nothing.
 
         Args:
-            queue (str): where to.
+            queue (str): the destination queue.
             payloads (Iterable[Json]): one for each job; None is the JSON null.
             singleton_keys (Iterable[str]): one for each job, None for no key; required in a
                 FIFO queue. Default none.
-            priority (int): of all; default 100.
-            job_type (str): of all; default ''.
-            tags (Iterable[str]): of all; default {}.
-            run_at (datetime): not before, aware; default at once.
-            headers (Mapping[str, str]): texts that travel with each job, up to 4 kB; the current
+            priority (int): for all jobs; default 100.
+            job_type (str): for all jobs; default ''.
+            tags (Iterable[str]): for all jobs; default {}.
+            run_at (datetime): the earliest start, an aware datetime; default at once.
+            headers (Mapping[str, str]): strings stored with each job, up to 4 kB; the current
                 OpenTelemetry span adds its trace context. Default none.
 
         Returns:
@@ -234,20 +237,21 @@ class ProducerCalls(OutcomeCalls):
         Each subscription gets its jobs in commit order.
 
         Args:
-            topic (str): words with dots between, for example order.paid; up to 255 bytes.
+            topic (str): dot-separated words, for example order.paid; up to 255 bytes.
             payload (Json): any JSON value up to 16 MB and 500 levels, None is the JSON null.
-            singleton_key (str): the key of all of them; default the queue's name, so that a
-                FIFO queue keeps all that it gets in order.
+            singleton_key (str): the key of all the jobs; default the queue's name, so that a FIFO
+                queue keeps all its messages in order.
             priority (int): larger runs first; default 100.
-            job_type (str): workers may ask for it; default ''.
-            tags (Iterable[str]): workers may ask for them, in any order; default {}.
-            run_at (datetime): not before, aware; default at once.
-            delay (timedelta): not before this time from now, instead of run_at; default none.
-            headers (Mapping[str, str]): texts that travel with each job, up to 4 kB; the current
+            job_type (str): workers can filter by it; default ''.
+            tags (Iterable[str]): workers can filter by them, in any order; default {}.
+            run_at (datetime): the earliest start, an aware datetime; default at once.
+            delay (timedelta): the earliest start as a delay from now, instead of run_at; default
+                none.
+            headers (Mapping[str, str]): strings stored with each job, up to 4 kB; the current
                 OpenTelemetry span adds its trace context. Default none.
 
         Returns:
-            list[int]: ids of the jobs; empty when nobody is subscribed.
+            list[int]: ids of the jobs; empty when no queue is subscribed.
 
         Raises:
             TooManyLanes, PayloadTooLarge, NotPermitted: as enqueue_job, of any of the queues; then
@@ -269,52 +273,52 @@ class ProducerCalls(OutcomeCalls):
         )
 
     def subscribe(self, queue: str, topic_pattern: str) -> None:
-        """Has a queue get a job for whatever is published to topics that fit a pattern.
+        """Subscribes a queue: it gets a job for each message whose topic matches a pattern.
 
         Does nothing when it is subscribed already. A queue gets one job, however many of its
-        patterns fit.
+        patterns match.
 
         Args:
-            queue (str): its name.
-            topic_pattern (str): words with dots between, * for one word, # for any number.
+            queue (str): the queue's name.
+            topic_pattern (str): dot-separated words, * for one word, # for any number.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
-            psycopg.errors.InvalidParameterValue: it is no pattern, or above 255 bytes.
+            NotPermitted: the role is queue-restricted and may not do this.
+            psycopg.errors.InvalidParameterValue: the pattern is invalid, or above 255 bytes.
         """
         self._run("subscribe", {"queue": text(queue), "topic_pattern": text(topic_pattern)})
 
     def unsubscribe(self, queue: str, topic_pattern: str) -> bool:
-        """Ends a subscription; jobs that are there stay.
+        """Removes a subscription; existing jobs remain.
 
         Args:
-            queue (str): its name.
+            queue (str): the queue's name.
             topic_pattern (str): as it was given to subscribe.
 
         Returns:
-            bool: whether there was one.
+            bool: whether it existed.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._value(
             bool, "unsubscribe", {"queue": text(queue), "topic_pattern": text(topic_pattern)}
         )
 
     def list_subscriptions(self, queue: str | None = None) -> list[SubscriptionInfo]:
-        """Which topics queues are subscribed to.
+        """The topic subscriptions of queues.
 
         Args:
-            queue (str): this one only; default all.
+            queue (str): only this queue; default all.
 
         Returns:
-            list[SubscriptionInfo]: by queue and pattern.
+            list[SubscriptionInfo]: sorted by queue and pattern.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._rows(SubscriptionInfo, "list_subscriptions", {}, queue=text(queue))
 
@@ -322,15 +326,15 @@ class ProducerCalls(OutcomeCalls):
         """The job that was enqueued under an id of your own.
 
         Args:
-            queue (str): its name.
+            queue (str): the queue's name.
             dedup_id (str): your id.
 
         Returns:
-            int | None: the job's id; None if the queue does not know it, or not any more.
+            int | None: the job's id; None if the queue does not have it, or no longer has it.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         answer: int | None = self._value(
             as_it_is, "job_id_of", {"queue": text(queue), "dedup_id": text(dedup_id)}
@@ -358,7 +362,7 @@ class ProducerCalls(OutcomeCalls):
         """As wait_for_outcomes, for jobs that were enqueued with the result_header of a token.
 
         Args:
-            job_ids (Iterable[int]): which. Commit their enqueue first.
+            job_ids (Iterable[int]): the jobs' ids. Commit their enqueue first.
             token (str): the secret.
             max_wait (timedelta): up to a day; default 30 seconds.
 
@@ -381,7 +385,7 @@ class ProducerCalls(OutcomeCalls):
         slow_retries: int | None = None,
         slow_delay: Interval | None = None,
     ) -> list[timedelta]:
-        """A backoff_schedule of two phases, as webhooks want it.
+        """A backoff_schedule of two phases, as is usual for webhooks.
 
         Args:
             fast_retries (int): retries whose wait doubles; default 30.

@@ -39,18 +39,18 @@ class QueueCalls(Caller):
         max_lanes: int | None = None,
         description: str | None = None,
     ) -> None:
-        """Makes a queue; does nothing when it exists with the same settings.
+        """Creates a queue; does nothing when it exists with the same settings.
 
         Args:
-            queue (str): its name, 1 to 63 bytes without control characters.
-            policy (QueuePolicy): what jobs of one singleton_key may do side by side: anything
+            queue (str): the queue's name, 1 to 63 bytes without control characters.
+            policy (QueuePolicy): the rule for jobs that share a singleton_key: no restriction
                 (standard), at most one waits (short), one runs (singleton), one is in each state
-                (stately), there is one (exclusive), or they run one at a time in enqueue order
+                (stately), only one exists (exclusive), or they run one at a time in enqueue order
                 (fifo); default standard. Except in fifo, jobs without a key count as jobs of one
                 key.
             on_exhausted (OnExhausted): what a failed job of a fifo queue does to its key: block
                 (it holds it) or continue (the next job runs); default block.
-            max_attempts (int): runs of a job at most, None is unlimited; default 20.
+            max_attempts (int): maximum attempts per job, None is unlimited; default 20.
             retry_delay (timedelta): wait before a retry; default 1 second.
             retry_backoff (bool): whether the wait grows exponentially, with jitter, from
                 retry_delay up to retry_delay_max; default true.
@@ -59,9 +59,9 @@ class QueueCalls(Caller):
                 the above; the last one repeats. Default: none.
             lease (timedelta): how long a claim holds a job; default 5 minutes.
             retention (timedelta): how long finished jobs are kept; default 14 days.
-            dead_letter_retention (timedelta): how long failed jobs are kept; default for ever.
-            max_lanes (int): most combinations of priority, job_type and tags; default 10000.
-            description (str): for people; default none.
+            dead_letter_retention (timedelta): how long failed jobs are kept; default forever.
+            max_lanes (int): maximum combinations of priority, job_type and tags; default 10000.
+            description (str): free text for operators; default none.
 
         Raises:
             QueueExists: it exists with other settings.
@@ -98,16 +98,16 @@ class QueueCalls(Caller):
         max_lanes: int | None = None,
         description: str | None = None,
     ) -> None:
-        """Makes a queue whose jobs of one singleton_key run one at a time in enqueue order.
+        """Creates a queue whose jobs of one singleton_key run one at a time in enqueue order.
 
         Does nothing when it exists with the same settings.
 
         Args:
-            queue (str): its name, 1 to 63 bytes without control characters.
+            queue (str): the queue's name, 1 to 63 bytes without control characters.
             on_exhausted (OnExhausted): what a failed job does to its key: block (it holds it
                 until retry_job, skip_job or delete_job) or continue (the next job runs);
                 default block.
-            max_attempts (int): runs of a job at most, None is unlimited; default 20.
+            max_attempts (int): maximum attempts per job, None is unlimited; default 20.
             retry_delay (timedelta): wait before a retry; default 1 second.
             retry_backoff (bool): whether the wait grows exponentially, with jitter, from
                 retry_delay up to retry_delay_max; default true.
@@ -116,9 +116,9 @@ class QueueCalls(Caller):
                 the above; the last one repeats. Default: none.
             lease (timedelta): how long a claim holds a job; default 5 minutes.
             retention (timedelta): how long finished jobs are kept; default 14 days.
-            dead_letter_retention (timedelta): how long failed jobs are kept; default for ever.
-            max_lanes (int): most combinations of priority, job_type and tags; default 10000.
-            description (str): for people; default none.
+            dead_letter_retention (timedelta): how long failed jobs are kept; default forever.
+            max_lanes (int): maximum combinations of priority, job_type and tags; default 10000.
+            description (str): free text for operators; default none.
 
         Raises:
             QueueExists: it exists with other settings.
@@ -157,14 +157,15 @@ class QueueCalls(Caller):
     ) -> None:
         """Changes the settings that are given; the others, or None, stay as they are.
 
-        So no setting can be made None here. Jobs without a setting of their own follow at once.
+        No setting can be reset to None here. Changes apply immediately to jobs that do not override
+        them.
 
         Args:
-            queue (str): its name.
+            queue (str): the queue's name.
             policy (QueuePolicy): only while the queue has no live jobs; set_fifo_mode turns
                 order on and off with jobs in it.
             on_exhausted (OnExhausted): what a failed job of a fifo queue does to its key.
-            max_attempts (int): runs of a job at most.
+            max_attempts (int): maximum attempts per job.
             retry_delay (timedelta): wait before a retry.
             retry_backoff (bool): whether the wait grows exponentially.
             retry_delay_max (timedelta): longest such wait.
@@ -172,13 +173,13 @@ class QueueCalls(Caller):
             lease (timedelta): how long a claim holds a job.
             retention (timedelta): how long finished jobs are kept.
             dead_letter_retention (timedelta): how long failed jobs are kept.
-            max_lanes (int): most combinations of priority, job_type and tags.
-            description (str): for people.
+            max_lanes (int): maximum combinations of priority, job_type and tags.
+            description (str): free text for operators.
 
         Raises:
             UnknownQueue: there is no such queue.
-            QueueNotEmpty: another policy, and there are live jobs.
-            NotPermitted: grants narrow the role.
+            QueueNotEmpty: the policy would change while there are live jobs.
+            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: a setting is out of range.
         """
         self._run(
@@ -201,11 +202,11 @@ class QueueCalls(Caller):
     def set_fifo_mode(self, queue: str, enabled: bool, force: bool | None = None) -> None:
         """Turns strict order per singleton_key on or off; waits for open producers.
 
-        On: the jobs that are there stand in line in the order of their enqueue, and one of each
-        key holds it. Off: all waiting jobs become claimable.
+        On: existing jobs are queued in enqueue order, and one job of each key holds it. Off: all
+        waiting jobs become claimable.
 
         Args:
-            queue (str): its name.
+            queue (str): the queue's name.
             enabled (bool): on or off.
             force (bool): off even when jobs wait for another one of their key; default false.
 
@@ -213,7 +214,7 @@ class QueueCalls(Caller):
             UnknownQueue: there is no such queue.
             InvalidState: its policy is neither standard nor fifo.
             QueueNotEmpty: off, with waiting jobs, without force.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         self._run(
             "set_fifo_mode",
@@ -235,12 +236,12 @@ class QueueCalls(Caller):
     ) -> None:
         """Sets all limits of a queue, over all workers; None is no limit.
 
-        Lower limits end nothing: no job starts until what runs, or started within the interval,
-        is below them. Jobs that have to wait stay where they are, at no attempt.
+        Lowering a limit stops no job: none starts until the running jobs, or the starts within the
+        interval, are below it. Jobs that have to wait keep their position and use no attempt.
 
         Args:
-            queue (str): its name.
-            max_running (int): how many of its jobs may be with workers at once, 1 to 1000.
+            queue (str): the queue's name.
+            max_running (int): how many of its jobs may run at once, 1 to 1000.
             key_limit (int): the same for each singleton_key, 1 to 1000, in a queue of policy
                 singleton, where it is 1 without a limit.
             rate_count (int): how many jobs may start in any interval of the length of
@@ -250,16 +251,16 @@ class QueueCalls(Caller):
                 of rate_count, which it is by default.
             key_rate_count (int): how many jobs of each singleton_key may start in any interval of
                 the length of key_rate_interval, in a queue of policy fifo or singleton. 1 to 100. A
-                job that may not start yet is put off until it may.
+                job that may not start yet is deferred until it may.
             key_rate_interval (timedelta): above 0, at most 31 days.
             key_rate_burst (int): the same as rate_burst, for each key.
 
         Raises:
             UnknownQueue: there is no such queue.
-            InvalidState: key_limit, and its policy is another one than singleton; or a rate of each
-                key, and it is neither that nor fifo.
-            NotPermitted: grants narrow the role.
-            psycopg.errors.InvalidParameterValue: a limit is out of range, or half of a rate.
+            InvalidState: key_limit needs the policy singleton; a per-key rate needs singleton or
+                fifo.
+            NotPermitted: the role is queue-restricted and may not do this.
+            psycopg.errors.InvalidParameterValue: a limit is out of range, or a rate is incomplete.
         """
         self._run(
             "set_queue_limits",
@@ -278,7 +279,7 @@ class QueueCalls(Caller):
         """The queues that have limits, with what runs now and when the next job may start.
 
         Returns:
-            list[QueueLimits]: by name.
+            list[QueueLimits]: sorted by name.
         """
         return self._rows(QueueLimits, "list_queue_limits", {})
 
@@ -286,17 +287,17 @@ class QueueCalls(Caller):
         """All queues with their settings.
 
         Returns:
-            list[QueueInfo]: by name.
+            list[QueueInfo]: sorted by name.
         """
         return self._rows(QueueInfo, "list_queues", {})
 
     def pause_queue(self, queue: str) -> None:
         """Stops a queue from handing out jobs until resume_queue.
 
-        It still takes jobs, and what is claimed may be finished.
+        It still accepts new jobs, and claimed jobs can finish.
 
         Args:
-            queue (str): its name.
+            queue (str): the queue's name.
 
         Raises:
             UnknownQueue: there is no such queue.
@@ -307,7 +308,7 @@ class QueueCalls(Caller):
         """Lets a queue hand out jobs again after pause_queue.
 
         Args:
-            queue (str): its name.
+            queue (str): the queue's name.
 
         Raises:
             UnknownQueue: there is no such queue.
@@ -317,16 +318,16 @@ class QueueCalls(Caller):
     def pause_key(self, queue: str, singleton_key: str) -> None:
         """Stops a key from handing out jobs until resume_key.
 
-        The queue still takes its jobs, and the one that runs may finish.
+        The queue still accepts its jobs, and a running job can finish.
 
         Args:
-            queue (str): of policy fifo, singleton or stately.
+            queue (str): a queue with the policy fifo, singleton or stately.
             singleton_key (str): the key.
 
         Raises:
             UnknownQueue: there is no such queue.
-            InvalidState: in its policy no job holds a key.
-            NotPermitted: grants narrow the role.
+            InvalidState: jobs do not hold keys under the queue's policy.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         self._run("pause_key", {"queue": text(queue), "singleton_key": text(singleton_key)})
 
@@ -334,13 +335,13 @@ class QueueCalls(Caller):
         """Lets a key hand out jobs again after pause_key.
 
         Args:
-            queue (str): its name.
+            queue (str): the queue's name.
             singleton_key (str): the key.
 
         Raises:
             UnknownQueue: there is no such queue.
-            InvalidState: in its policy no job holds a key.
-            NotPermitted: grants narrow the role.
+            InvalidState: jobs do not hold keys under the queue's policy.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         self._run("resume_key", {"queue": text(queue), "singleton_key": text(singleton_key)})
 
@@ -348,22 +349,22 @@ class QueueCalls(Caller):
         """Removes a queue with its history, subscriptions, schedules and grants.
 
         Args:
-            queue (str): its name.
-            force (bool): also its live jobs; what a worker still sends for one of them is
-                not_found. Default false.
+            queue (str): the queue's name.
+            force (bool): also its live jobs; a worker's later calls about them get not_found.
+                Default false.
 
         Raises:
             UnknownQueue: there is no such queue.
             QueueNotEmpty: it has live jobs, without force.
-            NotPermitted: grants narrow the role.
+            NotPermitted: the role is queue-restricted and may not do this.
         """
         self._run("drop_queue", {"queue": text(queue)}, force=boolean(force))
 
     def grant_queue(self, role: str, queue: str, action: str) -> None:
-        """Narrows a database role and its members to the queues and actions granted to it.
+        """Restricts a database role and its members to the queues and actions granted to it.
 
         A role without any such grant may do on every queue what its membership in the roles of
-        pgbaton allows. Superusers are not narrowed.
+        pgbaton allows. Superusers are not restricted.
 
         Args:
             role (str): the database role.
@@ -372,14 +373,14 @@ class QueueCalls(Caller):
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: the caller is narrowed itself.
+            NotPermitted: the caller is itself queue-restricted.
             psycopg.errors.UndefinedObject: there is no such role.
-            psycopg.errors.InvalidParameterValue: another action.
+            psycopg.errors.InvalidParameterValue: the action is unknown.
         """
         self._run("grant_queue", {"role": text(role), "queue": text(queue), "action": text(action)})
 
     def revoke_queue(self, role: str, queue: str, action: str) -> bool:
-        """Takes a grant back; a role that loses its last one is no longer narrowed.
+        """Revokes a grant; a role that loses its last one is no longer queue-restricted.
 
         Args:
             role (str): the database role.
@@ -387,12 +388,12 @@ class QueueCalls(Caller):
             action (str): enqueue, work, operate or monitor.
 
         Returns:
-            bool: whether there was one.
+            bool: whether it existed.
 
         Raises:
             UnknownQueue: there is no such queue.
-            NotPermitted: the caller is narrowed itself.
-            psycopg.errors.InvalidParameterValue: another action.
+            NotPermitted: the caller is itself queue-restricted.
+            psycopg.errors.InvalidParameterValue: the action is unknown.
         """
         return self._value(
             bool,

@@ -118,13 +118,13 @@ def enqueue(
     ] = False,
     debounce: Annotated[
         str | None,
-        typer.Option(help="Run when nothing has replaced the job for this long, for example '5 s'."),
+        typer.Option(
+            help="Run when nothing has replaced the job for this long, for example '5 s'."
+        ),
     ] = None,
     max_wait: Annotated[
         str | None,
-        typer.Option(
-            help="With --debounce: the longest delay after the first of these jobs."
-        ),
+        typer.Option(help="With --debounce: the longest delay after the first of these jobs."),
     ] = None,
     dsn: Dsn = "",
     as_json: AsJson = False,
@@ -138,7 +138,9 @@ def enqueue(
     if lines is not None and file is not None:
         raise typer.BadParameter("pass either --file or --lines")
     if path is not None and (payload is not None or dedup_id is not None):
-        raise typer.BadParameter("--file and --lines cannot be combined with a payload or --dedup-id")
+        raise typer.BadParameter(
+            "--file and --lines cannot be combined with a payload or --dedup-id"
+        )
     if path is None and (jobs or format or delimiter or header_line):
         raise typer.BadParameter("--jobs, --format, --delimiter and --header-line need --file")
     if skip_duplicates and replace_duplicates:

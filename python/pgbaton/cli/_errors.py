@@ -86,7 +86,10 @@ def listening(host: str, port: int) -> Iterator[None]:
         yield
     except OSError as error:
         if error.errno == errno.EADDRINUSE:
-            fail(f"port {port} of {host} is in use", "Pass another --port, or stop the process that uses it.")
+            fail(
+                f"port {port} of {host} is in use",
+                "Pass another --port, or stop the process that uses it.",
+            )
         if error.errno in (errno.EACCES, errno.EADDRNOTAVAIL):
             fail(f"cannot listen on port {port} of {host}: {error.strerror}")
         raise

@@ -192,7 +192,9 @@ def act(
             raise
     said = f"{what} {jobs_text(done)}"
     if passed_over:
-        said += f"; {passed_over:,} passed over: changed concurrently, or refused by the queue's policy"
+        said += (
+            f"; {passed_over:,} passed over: changed concurrently, or refused by the queue's policy"
+        )
     print_done({what: done, "passed_over": passed_over}, said, as_json)
 
 

@@ -47,7 +47,8 @@ NO_DATABASE = "Neither --dsn nor PGBATON_DSN is given: name the database with on
 
 
 READ_ONLY = (
-    "This server is read-only: it is a standby, or default_transaction_read_only is on. Connect to the primary."
+    "This server is read-only: it is a standby, or default_transaction_read_only is on. Connect to"
+    " the primary."
 )
 
 

@@ -42,7 +42,7 @@ Dsn: TypeAlias = Annotated[
     typer.Option(
         "--dsn",
         envvar="PGBATON_DSN",
-        help="Connection string; defaults to libpq's environment (PGHOST, PGDATABASE, PGSERVICE, …).",
+        help="Connection string; default libpq's environment (PGHOST, PGDATABASE, PGSERVICE, …).",
         show_default=False,
     ),
 ]
@@ -224,7 +224,9 @@ def instant(value: str | None) -> datetime | None:
             raise ValueError(value)
         read = datetime.fromisoformat(value)
     except ValueError as error:
-        raise typer.BadParameter(f"{value!r} is not a timestamp such as 2030-01-31T08:00+01:00") from error
+        raise typer.BadParameter(
+            f"{value!r} is not a timestamp such as 2030-01-31T08:00+01:00"
+        ) from error
     if read.tzinfo:
         return read
     return max((read.replace(fold=fold).astimezone() for fold in (0, 1)), key=datetime.timestamp)

@@ -73,7 +73,9 @@ def list_(
 
 def show(
     job: JobId,
-    attempts: Annotated[int, typer.Option(min=0, max=1000, help="Number of latest attempts to show.")] = 20,
+    attempts: Annotated[
+        int, typer.Option(min=0, max=1000, help="Number of latest attempts to show.")
+    ] = 20,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
@@ -129,7 +131,9 @@ def why(job: JobId, dsn: Dsn = "", as_json: AsJson = False) -> None:
 Ids: TypeAlias = Annotated[
     list[int] | None, typer.Argument(help="Job ids; or use a filter instead.")
 ]
-Reason: TypeAlias = Annotated[str | None, typer.Option(help="With a filter: reason for the audit log.")]
+Reason: TypeAlias = Annotated[
+    str | None, typer.Option(help="With a filter: reason for the audit log.")
+]
 DryRun: TypeAlias = Annotated[
     bool, typer.Option("--dry-run", help="With a filter: only count the matching jobs.")
 ]

@@ -20,9 +20,12 @@ FINISHED = ["completed", "stopped", "unscheduled", "unknown_stopped", "given_up"
 def show(
     queue: Queue,
     key: Annotated[str, typer.Argument(help="The singleton_key.", show_default=False)],
-    limit: Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of waiting jobs.")] = 20,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of waiting jobs.")
+    ] = 20,
     history: Annotated[
-        int, typer.Option(min=0, help="Maximum number of earlier jobs; finding them scans the history.")
+        int,
+        typer.Option(min=0, help="Maximum number of earlier jobs; finding them scans the history."),
     ] = 10,
     dsn: Dsn = "",
     as_json: AsJson = False,

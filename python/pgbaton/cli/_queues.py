@@ -71,9 +71,7 @@ Schedule: TypeAlias = Annotated[
 ]
 Lanes: TypeAlias = Annotated[
     int | None,
-    typer.Option(
-        "--max-lanes", help="Maximum combinations of priority, job type and tags."
-    ),
+    typer.Option("--max-lanes", help="Maximum combinations of priority, job type and tags."),
 ]
 Description: TypeAlias = Annotated[str | None, typer.Option(help="Free-text description.")]
 

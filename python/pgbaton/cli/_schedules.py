@@ -111,7 +111,10 @@ def delete(name: Name, yes: Yes = False, dsn: Dsn = "", as_json: AsJson = False)
     confirm(f"Delete schedule {name}?", yes)
     with client_of(dsn) as client:
         if not client.drop_schedule(name):
-            fail(f"there is no schedule {name}", "pgbaton schedule list shows the existing schedules.")
+            fail(
+                f"there is no schedule {name}",
+                "pgbaton schedule list shows the existing schedules.",
+            )
     print_done({"name": name}, f"schedule {name} is deleted", as_json)
 
 

@@ -41,7 +41,8 @@ def serve(
     ] = 60_000,
     max_body: Annotated[int, typer.Option(min=1, help="Maximum request size in bytes.")] = 1 << 20,
     request_timeout: Annotated[
-        float, typer.Option(min=0.1, help="Seconds allowed for receiving a request's headers and body.")
+        float,
+        typer.Option(min=0.1, help="Seconds allowed for receiving a request's headers and body."),
     ] = 30,
     connections: Annotated[
         int,

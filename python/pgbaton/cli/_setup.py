@@ -73,7 +73,8 @@ def spark_zip(
 
 def demo(
     sample: Annotated[
-        int | None, typer.Option(min=1, help="Use only this many of the 336,776 flights, from the first.")
+        int | None,
+        typer.Option(min=1, help="Use only this many of the 336,776 flights, from the first."),
     ] = None,
     out: Annotated[Path, typer.Option(help="Folder for the report: Parquet and a plot.")] = Path(
         "pgbaton-demo"

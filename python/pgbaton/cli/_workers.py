@@ -94,7 +94,10 @@ def load_worker(name: str) -> Worker:
         module = importlib.import_module(module_name)
     except ModuleNotFoundError as error:
         if error.name and f"{module_name}.".startswith(f"{error.name}."):
-            fail(f"there is no module {error.name}", "Modules are imported from the current directory.")
+            fail(
+                f"there is no module {error.name}",
+                "Modules are imported from the current directory.",
+            )
         broken(module_name)
     except Exception:
         broken(module_name)

@@ -23,16 +23,16 @@ from pgbaton.models import ClaimedJob
 def client(using: str = DEFAULT_DB_ALIAS, *, encode: Encode | None = None) -> Client:
     """A client on the connection that Django has for this thread.
 
-    Its calls are part of `transaction.atomic`, where one is open; else each is a transaction of
-    its own. It costs nothing to make one for each call.
+    Its calls are part of the open `transaction.atomic` block, if any; else each is a transaction of
+    its own. It costs nothing to create one for each call.
 
     Args:
         using (str): alias of the database; default `default`.
-        encode (Callable): makes JSON of payloads and results, as `Client` has it; default they
-            are JSON already.
+        encode (Callable): converts payloads and results to JSON, as in `Client`; default they are
+            JSON already.
 
     Returns:
-        Client: never to be closed.
+        Client: do not close it.
 
     Raises:
         ImproperlyConfigured: the database is not PostgreSQL with psycopg 3.
@@ -43,8 +43,8 @@ def client(using: str = DEFAULT_DB_ALIAS, *, encode: Encode | None = None) -> Cl
 
 
 def close_connections(job: ClaimedJob) -> Iterator[None]:
-    """Around each attempt of a worker: closes the connections of its thread that Django would
-    close after a request. Give it to `Worker.around` if handlers use Django's models.
+    """A hook around each attempt: closes the connections of its thread that Django would close
+    after a request. Pass it to `Worker.around` if handlers use Django's models.
     """
     close_old_connections()
     try:

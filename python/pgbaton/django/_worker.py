@@ -40,7 +40,9 @@ def make_worker(
         raise ValueError(problem)
     wanted = sorted(set(queues or ours.queues))
     if not wanted:
-        raise ValueError(f"QUEUES of the backend {backend!r} is empty, which allows any queue: name the queues to work on")
+        raise ValueError(
+            f"QUEUES of the backend {backend!r} is empty, which allows any: name the queues"
+        )
     if ours.queues and (unknown := set(wanted) - ours.queues):
         raise ValueError(f"QUEUES of the backend {backend!r} does not have {sorted(unknown)}")
     configured = dict(ours.options.get("worker_options", {}))

@@ -1,4 +1,4 @@
-"""The backend for Django's tasks, and a decorator that knows what pgbaton has beyond them."""
+"""The backend for Django's tasks, and a decorator with pgbaton's additional options."""
 
 from __future__ import annotations
 
@@ -80,14 +80,14 @@ class PgbatonTask(TaskOf[P, R]):
     """A task of Django with options of pgbaton; another backend ignores them.
 
     Args:
-        singleton_key (str | Callable): what jobs must run in order of, in a FIFO queue: a text,
-            or a function of those arguments that it names. Default none.
-        tags (tuple[str, ...]): what workers may ask for; default none.
+        singleton_key (str | Callable): the ordering key in a FIFO queue: a string, or a function of
+            the task arguments that it names. Default none.
+        tags (tuple[str, ...]): workers can filter by them; default none.
         dedup_id (str | Callable): an id of your own, so that the call may be repeated, or a
             function of those arguments that it names; default none.
         on_duplicate (str): error, skip for the earlier job, or replace to take its place; default
             error.
-        max_attempts (int): runs at most; default the queue's.
+        max_attempts (int): maximum attempts; default the queue's.
         task_dedup_id (str | Callable): like dedup_id, which all tasks of a queue share, but scoped
             to this task; default none.
         timeout (timedelta): how long an attempt may run; default the worker's.
@@ -222,22 +222,22 @@ def task(
     timeout: timedelta | None = None,
     schedule: Schedules = None,
 ) -> Any:
-    """Django's own decorator, with what pgbaton has beyond it.
+    """Django's task decorator, with pgbaton's additional options.
 
     Args:
-        function (Callable): of a module.
+        function (Callable): a module-level function.
         priority (int): -100 to 100, larger first; default 0, which is 100 in pgbaton.
-        queue_name (str): where to; default `default`.
+        queue_name (str): the destination queue; default `default`.
         backend (str): alias in the setting TASKS; default `default`.
         takes_context (bool): whether it is given a TaskContext first, as `context`.
-        singleton_key (str | Callable): what jobs must run in order of, in a FIFO queue: a text,
-            or a function of those arguments that it names, as in `lambda order_id: order_id`.
-        tags (Iterable[str]): what workers may ask for; default none.
-        dedup_id (Callable): makes an id of those arguments that it names; a second call of the
-            same id becomes no job. Default none.
-        on_duplicate (str): what such a second call is: error, skip for the earlier job, or replace
-            to take its place; default error.
-        max_attempts (int): runs at most; default the queue's.
+        singleton_key (str | Callable): the ordering key in a FIFO queue: a string, or a function of
+            the task arguments that it names, as in `lambda order_id: order_id`.
+        tags (Iterable[str]): workers can filter by them; default none.
+        dedup_id (Callable): computes an id from the task arguments that it names; a second call
+            with the same id adds no job. Default none.
+        on_duplicate (str): how to handle such a second call: error, skip for the earlier job, or
+            replace to take its place; default error.
+        max_attempts (int): maximum attempts; default the queue's.
         task_dedup_id (str | Callable): like dedup_id, which all tasks of a queue share, but scoped
             to this task; default none.
         timeout (timedelta): how long an attempt may run; default the worker's.
@@ -280,7 +280,7 @@ class PgbatonBackend(BaseTaskBackend):
     for example `{"orders": {"policy": "fifo", "max_attempts": 5}}`; `worker`, a function, or its
     dotted name, that is given the `Worker` of `pgbaton_worker` before it runs; `worker_options`,
     keyword arguments of that `Worker`, and `timeout` and `rules` of its handlers; and `page`, the
-    address of `pgbaton serve`, to which the admin has a link.
+    address of the dashboard (`pgbaton serve`), which the admin links to.
     """
 
     task_class = PgbatonTask
@@ -296,13 +296,13 @@ class PgbatonBackend(BaseTaskBackend):
     def enqueue(
         self, task: Task[P, R], args: Sequence[Any], kwargs: Mapping[str, Any]
     ) -> TaskResult[P, R]:
-        """Adds a job on Django's connection: in a block of `transaction.atomic` it exists exactly
-        when what else happens there does.
+        """Adds a job on Django's connection: in a `transaction.atomic` block it commits or rolls
+        back with the rest of the block.
 
         Raises:
             InvalidTask: the backend refuses the task.
             UnknownQueue, KeyRequired, DuplicateJob, TooManyLanes, PayloadTooLarge: as enqueue_job.
-            TypeError: an argument is no JSON value.
+            TypeError: an argument is not a JSON value.
         """
         self.validate_task(task)
         result = self._result(task, args=args, kwargs=kwargs, enqueued_at=timezone.now())
@@ -315,11 +315,11 @@ class PgbatonBackend(BaseTaskBackend):
         return result
 
     def get_result(self, result_id: str) -> TaskResult[..., Any]:
-        """What is known of a job, with the error and traceback of each of its attempts.
+        """The status of a job, with the error and traceback of each of its attempts.
 
         Raises:
             TaskResultDoesNotExist: there is no such job, it is older than the retention of its
-                queue, or no task of this project.
+                queue, or it is not a task of this project.
         """
         job, attempts = self._look_up(result_id)
         if job is None or not is_call(job.payload):
@@ -369,8 +369,8 @@ class PgbatonBackend(BaseTaskBackend):
         """Runs the task that a job stands for; the handler of a worker.
 
         Raises:
-            Fail: the job is no task's.
-            Snooze: this release has no such task; the job waits for a worker that has.
+            Fail: the job does not belong to a task.
+            Snooze: this release has no such task; the job waits for a worker that has it.
             ImportError: the task's module cannot be imported.
         """
         try:

@@ -30,13 +30,13 @@ def run_tasks(
     Args:
         queues (Iterable[str]): only these; default all of the backend.
         backend (str): alias in the setting TASKS; default `default`.
-        advance (bool): go on with what is due later by moving the clock of pgbaton; default
+        advance (bool): also run jobs that are due later by moving the clock of pgbaton; default
             false.
         raise_errors (bool): raise what a task raised; default true.
-        limit (int): attempts at most; default 1000.
+        limit (int): maximum number of attempts; default 1000.
 
     Returns:
-        Ran: the ids of what ran, by how it ended.
+        Ran: the ids of the jobs that ran, by outcome.
 
     Raises:
         AssertionError: the limit was reached: does a task enqueue itself?
@@ -60,7 +60,7 @@ def assert_task_enqueued(
     count: int | None = None,
     **expected: Any,
 ) -> list[JobInfo]:
-    """Fails unless such a task was enqueued; it says in what the nearest one differs.
+    """Fails unless such a task was enqueued; the message shows how the nearest one differs.
 
     Args:
         task (Task): the task; its queue counts, too.
@@ -70,10 +70,10 @@ def assert_task_enqueued(
         **expected: fields of JobInfo and their values, for example singleton_key, run_at or state.
 
     Returns:
-        list[JobInfo]: the jobs that fit.
+        list[JobInfo]: the matching jobs.
 
     Raises:
-        AssertionError: there is none, or another number.
+        AssertionError: no job matches, or the count differs.
     """
     payload: Any = ...
     if args is not None or kwargs is not None:

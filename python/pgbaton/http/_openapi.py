@@ -220,7 +220,7 @@ def paths() -> dict[str, Schema]:
             "post": operation("Acknowledge a message", ref("Ok"), "409", body="Ack")
         },
         "/queue/nack": {
-            "post": operation("Reject a message so that it is retried", ref("Ok"), "409", body="Nack")
+            "post": operation("Reject a message for a retry", ref("Ok"), "409", body="Nack")
         },
         "/queue/stats": {"get": operation("Count messages", ref("Stats"))},
         "/queue/outcomes": {

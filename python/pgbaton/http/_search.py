@@ -53,7 +53,9 @@ def instant_of(name: str, text: str) -> datetime:
     try:
         instant = datetime.fromisoformat(text)
     except ValueError as error:
-        raise HTTPException(400, f"{name} is not a timestamp such as 2030-01-31T12:00:00Z") from error
+        raise HTTPException(
+            400, f"{name} is not a timestamp such as 2030-01-31T12:00:00Z"
+        ) from error
     if instant.tzinfo is None:
         raise HTTPException(400, f"{name} has no time zone: 2030-01-31T12:00:00Z")
     return instant

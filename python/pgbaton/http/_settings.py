@@ -122,7 +122,9 @@ def read_tokens(path: Path) -> dict[str, Caller]:
         if not re.fullmatch("[0-9a-f]{64}", digest):
             raise SettingsError(f"{path}: the sha256 of [{name}] is not 64 hexadecimal digits")
         if digest in callers:
-            raise SettingsError(f"{path}: [{name}] and [{callers[digest].name}] have the same token")
+            raise SettingsError(
+                f"{path}: [{name}] and [{callers[digest].name}] have the same token"
+            )
         callers[digest] = Caller(name, role)
     if not callers:
         raise SettingsError(f"{path}: the file defines no callers")

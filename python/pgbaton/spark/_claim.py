@@ -73,11 +73,11 @@ class Settled:
     """What became of the jobs of an `ack` or `fail`."""
 
     done: int
-    """Ended, or failed, by this call."""
+    """Completed or failed by this call."""
     already: int
     """Not running any more: settled before, for example by the same call."""
     lost: int
-    """Somebody else's since their lease ended."""
+    """No longer held by this claim, because their lease expired."""
     out_of_order: int = 0
     """Not settled, because an earlier job of their key batch is not completed."""
 
@@ -99,22 +99,22 @@ def claim(
     """Claims up to n jobs for this Spark application, in one transaction of the driver.
 
     Args:
-        spark (SparkSession): where the jobs are worked off.
+        spark (SparkSession): the session that processes the jobs.
         dsn (str): connection string or URL of a role that is in pgbaton_worker.
-        queues (str | list[str]): where from; None is all queues.
-        n (int): jobs at most; a key batch counts as one.
+        queues (str | list[str]): the queues to claim from; None is all queues.
+        n (int): maximum number of jobs; a key batch counts as one.
         worker_id (str): name of the worker; default "spark-" and a random text.
-        job_types (list[str]): only these; default all.
+        job_types (list[str]): only these job types; default all.
         tags (list[str]): only jobs that carry all of them.
         lease (timedelta): how long the jobs are held, and again with each heartbeat; default the
             queue's.
-        partitions (int): how many tasks read the jobs side by side.
+        partitions (int): how many tasks read the jobs in parallel.
         key_batch_size (int): how many consecutive jobs of each FIFO key to claim, up to 1000. Each
             batch is in one partition, in order; `batch_position` numbers its jobs from 0.
 
     Returns:
         Claim: the jobs, and how to settle them. Use it as a context manager: jobs that are not
-        settled at its end are given back.
+        settled at its end are released.
 
     Raises:
         ValueError: n or partitions is below 1.
@@ -161,7 +161,7 @@ def claim(
 
 
 class Claim:
-    """Jobs that this application holds until they are settled, or their lease ends.
+    """Jobs that this application holds until they are settled, or their lease expires.
 
     A thread on the driver extends the lease of jobs that are not settled yet.
     """
@@ -230,24 +230,24 @@ class Claim:
 
     @property
     def cancelled_ids(self) -> frozenset[int]:
-        """The jobs whose cancellation was asked for, as of the last heartbeat."""
+        """The jobs whose cancellation was requested, as of the last heartbeat."""
         return frozenset(self._cancelled)
 
     def ack(self, df: DataFrame) -> Settled:
         """Completes the jobs of a DataFrame, once all of it has been computed.
 
-        Nothing is completed when computing it fails. To repeat the call is harmless.
+        Nothing is completed when computing it fails. Repeating the call is harmless.
 
         Args:
             df (DataFrame): id (bigint), and if there is one a result: JSON text, struct, map,
                 array or variant. Its ids and results are collected on the driver.
 
         Returns:
-            Settled: done, already settled before, and lost to somebody else.
+            Settled: done, already settled before, and lost to another worker.
 
         Raises:
-            ValueError: no column id, an id that is null or not of this claim, or two results for
-                one job; nothing is completed.
+            ValueError: no column id, an id that is null or not part of this claim, or two results
+                for one job; nothing is completed.
             psycopg.Error: the database refused; nothing is completed.
         """
         columns = [_ids(df)]
@@ -263,14 +263,14 @@ class Claim:
 
         Args:
             df (DataFrame): id (bigint) and error (string), what went wrong.
-            retryable (bool): whether another attempt makes sense; default True.
+            retryable (bool): whether the job may be retried; default True.
 
         Returns:
             Settled: as for ack.
 
         Raises:
-            ValueError: a column is missing or null, an id is not of this claim, or there are two
-                errors for one job; nothing is changed.
+            ValueError: a column is missing or null, an id is not part of this claim, or there are
+                two errors for one job; nothing is changed.
             psycopg.Error: the database refused; nothing is changed.
         """
         found = self._collect(df.select(_ids(df), _existing(df, "error").cast("string")), "error")
@@ -280,10 +280,10 @@ class Claim:
         return self._settle("failed", found, retryable)
 
     def release(self) -> int:
-        """Gives back all that is not settled, without counting the attempt; ends the heartbeat.
+        """Releases all unsettled jobs, without counting the attempt; ends the heartbeat.
 
         Returns:
-            int: how many jobs; those that were lost meanwhile do not count.
+            int: the number of jobs; those that were lost meanwhile do not count.
         """
         self._stop.set()
         held = self.open_ids

@@ -41,7 +41,7 @@ def register(spark: SparkSession) -> None:
     tags, run_at, dedup_id, order_no, after, on_failed) and these options:
 
     - `dsn`: connection string; `password`: its password, which Spark then keeps out of its plans
-    - `queue`: where the jobs go
+    - `queue`: the destination queue
     - `run_id` (batch): name of the run; sent again under the same name it is enqueued once.
       Default a new one for each write, which still is enqueued once however often Spark repeats
       its tasks.
@@ -119,7 +119,9 @@ def _stage(options: Mapping[str, str], schema: StructType, run_id: str) -> Stage
         write = Write.prepare(target, options, columns, run_id)
     if write.requires_key and "singleton_key" not in columns:
         message = f'there is no column "singleton_key", and "{write.queue}" is a FIFO queue'
-        raise Refused(str(Refusal("PB005", message, "Add it: jobs with the same key run in order.")))
+        raise Refused(
+            str(Refusal("PB005", message, "Add it: jobs with the same key run in order."))
+        )
     return Stage(write, fields)
 
 

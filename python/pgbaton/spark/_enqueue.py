@@ -44,11 +44,11 @@ class Enqueued:
     inserted: int
     """Jobs that this call added."""
     deduped: int
-    """Rows that it left out, since the queue knows their dedup id."""
+    """Rows that it left out, because their dedup id already exists in the queue."""
     already: int
     """Jobs that an earlier call had added under this run_id."""
     aside: int
-    """Bad rows that it put aside."""
+    """Bad rows that it quarantined."""
     parts: tuple[Part, ...]
     """The same for each transaction: one for each database that got rows."""
     seconds: float
@@ -104,7 +104,7 @@ def enqueue(
         df (DataFrame): the rows.
         dsn (str | list[str]): connection string or URL, as psycopg takes it. With a list, a hash of
             each row's key chooses its database.
-        queue (str): where the jobs go.
+        queue (str): the destination queue.
         payload (Column | str | list[str]): one column: JSON text, or a struct, map, array or
             variant; a list: these columns as one object; left out: all columns as one object.
             Timestamps become ISO 8601 in UTC, nulls stay, NaN becomes the text "NaN".
@@ -117,19 +117,19 @@ def enqueue(
         tags (list[str] | Column | str): the same for all, or a column of array<string>.
         run_at (Column | str): a column of timestamps before which the jobs do not run; null is at
             once.
-        dedup (Column | str): the dedup_id; a row whose id the queue knows becomes no job.
-        after (list[int] | Column | str): for which jobs, by their ids, every row waits, or a column
-            of array<bigint>, in which null and an empty array are none. These jobs must exist
-            already: rows of one run cannot wait for each other.
-        on_failed (str | Column): what becomes of a row when a job for which it waits does not
+        dedup (Column | str): the dedup_id; a row whose id already exists in the queue adds no job.
+        after (list[int] | Column | str): ids of the jobs that every row depends on, or a column of
+            array<bigint>, in which null and an empty array are none. These jobs must exist already:
+            rows of one run cannot wait for each other.
+        on_failed (str | Column): what happens to a row when one of its dependencies does not
             complete: "wait" (default), "cancel" or "run", or a column of these.
         run_id (str): name of this run; called again with the same name and data, what is enqueued
             is not enqueued again. Default a new one.
-        partitions (int): how many connections at most write side by side, as far as Spark has
+        partitions (int): maximum number of connections that write in parallel, limited by Spark's
             cores.
         method (str): how rows are staged: "jdbc", through PostgreSQL's JDBC driver; "datasource",
-            through this package on Spark's workers. Either way all jobs commit together.
-            Default "jdbc" where there is a driver, unless bad rows are put aside.
+            through this package on Spark's workers. Either way all jobs commit together. Default
+            "jdbc" where there is a driver, unless bad rows are quarantined.
         on_bad_rows (str): "fail" (default): one bad row refuses them all. "aside": it goes into
             bad_rows_queue, or bad_rows_table, with the reason, and the others are enqueued; needs
             method "datasource".
@@ -142,13 +142,13 @@ def enqueue(
         Enqueued: how many jobs were added, how many rows were not, and why.
 
     Raises:
-        ValueError: a column that is not there or of the wrong type, no partitions, order_by
-            without a key, or method "jdbc" where there is no driver.
+        ValueError: a column that is missing or of the wrong type, no partitions, order_by without a
+            key, or method "jdbc" where there is no driver.
         UnknownQueue: there is no such queue.
         KeyRequired: a FIFO queue and no key, or a row whose key is null or empty; nothing is
             enqueued.
-        RunExists: the run_id stands for other data in this queue, or for other databases.
-        UnknownJob: a row waits for a job that is not there; says which row.
+        RunExists: the run_id was used for other data in this queue, or for other databases.
+        UnknownJob: a row waits for a job that does not exist; says which row.
         psycopg.Error: the database refused a row; what it said, and which row: its number and
             partition when it was written, its key, and how its payload begins.
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
@@ -182,14 +182,15 @@ def foreach_batch(
     method: Method = "datasource",
     on_changed_batch: Literal["fail", "skip"] = "fail",
 ) -> Callable[[DataFrame, int], None]:
-    """For `writeStream.foreachBatch`: each micro-batch is enqueued once, also when it comes again.
+    """For `writeStream.foreachBatch`: each micro-batch is enqueued once, even when it is replayed.
 
     Args:
-        queue (str): where the jobs go.
+        queue (str): the destination queue.
         dsn (str | list[str]): connection string or URL, as psycopg takes it. With a list, a hash of
             each row's key chooses its database.
-        stream_id (str): name of the stream. A stream that starts over with a new checkpoint needs
-            a new name, since its batches are numbered anew; so does a second write of its batches.
+        stream_id (str): name of the stream. A stream that starts over with a new checkpoint needs a
+            new name, since its batches are numbered from the start again; so does a second write of
+            its batches.
         payload (str | Column | list[str]): this and what follows: as in `enqueue`.
         on_changed_batch (str): if a batch that is enqueued comes again with other keys or payloads:
             "fail" (default) stops the stream; "skip" keeps the first jobs and drops these rows.

@@ -64,29 +64,29 @@ def read_history(
     until: datetime | None = None,
     dsn_read: str | Sequence[str] | None = None,
 ) -> DataFrame:
-    """The jobs that have ended, as in the view finished_jobs; payload and result are JSON text.
+    """Finished jobs, as in the view finished_jobs; payload and result are JSON text.
 
-    Every action on the DataFrame reads anew, in ranges of ids with about equally many jobs, which
-    this call has measured. Pass here what the database shall leave out: Spark applies the filters
-    of the DataFrame itself.
+    Every action on the DataFrame reads again, in ranges of ids with about equally many jobs, which
+    this call has measured. Pass filters here to have the database apply them: Spark applies the
+    DataFrame's filters itself.
 
     Args:
-        spark (SparkSession): where to.
+        spark (SparkSession): the session that reads.
         dsn (str | list[str]): connection string or URL of a role that is in pgbaton_monitor.
             With a list, all are read, and the column `database` has the index of each.
-        queue (str): which queue; default all.
+        queue (str): only this queue; default all.
         partitions (int): into how many ranges; each takes a connection while it is read.
         snapshot (Snapshot): the moment to read at, of `snapshot(dsn)`; default when it is read.
         columns (list[str]): only these, in this order; default all. Columns that are left out are
             not fetched.
-        state (str): only jobs that ended in this state.
+        state (str): only jobs that finished in this state.
         job_type (str): only jobs of this type.
-        since (datetime): only jobs that ended then or later; in UTC if it has no time zone.
-        until (datetime): only jobs that ended before that.
+        since (datetime): only jobs that finished then or later; in UTC if it has no time zone.
+        until (datetime): only jobs that finished before that.
         dsn_read (str | list[str]): where to read instead, for example a standby; it may be behind.
 
     Raises:
-        ValueError: no partitions, or a column that is not there.
+        ValueError: no partitions, or a column that is missing.
         UnknownQueue: there is no such queue.
     """
     sources = _databases.read_from(dsn, dsn_read)
@@ -127,15 +127,15 @@ def read_blocked(
     *,
     dsn_read: str | Sequence[str] | None = None,
 ) -> DataFrame:
-    """The keys that a failed job holds, or one that waits to be retried, as blocked_keys has them.
+    """The keys held by a job that has failed or waits for a retry, as in blocked_keys.
 
     Read once, by this call.
 
     Args:
-        spark (SparkSession): where to.
+        spark (SparkSession): the session that reads.
         dsn (str | list[str]): connection string or URL of a role that is in pgbaton_operator.
             With a list, all are read, and the column `database` has the index of each.
-        queue (str): which queue; default all.
+        queue (str): only this queue; default all.
         dsn_read (str | list[str]): where to read instead, for example a standby; it may be behind.
 
     Raises:

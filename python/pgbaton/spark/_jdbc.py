@@ -89,7 +89,7 @@ def jar_path() -> str:
 
     Raises:
         FileNotFoundError: there is none; the message says how to get one.
-        ValueError: PGBATON_JDBC_JAR names a file that is not there.
+        ValueError: PGBATON_JDBC_JAR names a file that does not exist.
     """
     jar = find_jar()
     if jar is None:

@@ -34,13 +34,13 @@ class ErrorCount:
     """An error, and how many jobs of a run failed with it."""
 
     error: str | None
-    """Its first 200 characters; None if nothing was said."""
+    """Its first 200 characters; None if there was no message."""
     jobs: int
 
 
 @dataclass(frozen=True)
 class RunReport:
-    """How far a run is in one queue."""
+    """The progress of a run in one queue."""
 
     queue: str
     enqueued: int
@@ -48,14 +48,14 @@ class RunReport:
     """Jobs that wait, also those that will be tried again."""
     running: int
     failed: int
-    """For good; what an operator retries waits again."""
+    """Permanently failed; a job that an operator retries counts as waiting again."""
     completed: int
     stopped: int
     """Cancelled, or ended otherwise."""
     gone: int
-    """Deleted, or dropped with their retention."""
+    """Deleted, or removed by retention."""
     p95: timedelta | None
-    """From claim to end: what 95 of 100 completed jobs do not exceed; None without any."""
+    """95th percentile of the time from claim to completion; None if no job has completed."""
     errors: list[ErrorCount]
     """Why jobs failed, the most frequent first, 20 at most."""
     database: int = 0
@@ -64,12 +64,12 @@ class RunReport:
 
 @plain_errors()
 def run_report(dsn: str | Sequence[str], run_id: str) -> list[RunReport]:
-    """How far a run is: jobs by state, errors of those that failed, how long they took.
+    """The progress of a run: jobs by state, errors of those that failed, how long they took.
 
     Args:
         dsn (str | list[str]): connection string or URL of a role that is in pgbaton_producer.
             With a list, all are read, and `database` has the index of each.
-        run_id (str): the run, as `Enqueued.run_id` has it; of a micro-batch "stream_id:number".
+        run_id (str): the run, as in `Enqueued.run_id`; of a micro-batch "stream_id:number".
 
     Returns:
         list[RunReport]: one for each queue that got jobs of it.
@@ -106,24 +106,25 @@ def wait(
     timeout: timedelta | None = None,
     partitions: int = DEFAULT_PARTITIONS,
 ) -> DataFrame:
-    """Waits until all jobs of a run have ended, and returns what became of them.
+    """Waits until all jobs of a run have finished, and returns their outcomes.
 
-    A job that failed for good has ended, until an operator retries it. Rows that are not enqueued
-    yet are not waited for: let `enqueue` end first. The driver looks every two seconds at the most.
+    A permanently failed job counts as finished, until an operator retries it. Rows that are not
+    enqueued yet are not waited for: let `enqueue` return first. The driver polls at intervals of up
+    to two seconds.
 
     Args:
-        spark (SparkSession): where to.
+        spark (SparkSession): the session that reads.
         dsn (str | list[str]): connection string or URL of a role that is in pgbaton_producer.
             With a list, all are read, and `database` has the index of each.
-        run_id (str): the run, as `Enqueued.run_id` has it.
-        timeout (timedelta): how long to wait; default as long as it takes. Zero looks once.
-        partitions (int): how many tasks read the outcomes side by side, at most.
+        run_id (str): the run, as in `Enqueued.run_id`.
+        timeout (timedelta): how long to wait; default as long as it takes. Zero checks once.
+        partitions (int): maximum number of tasks that read the outcomes in parallel.
 
     Returns:
         DataFrame: as that of `outcomes`.
 
     Raises:
-        TimeoutError: some jobs have not ended in that time.
+        TimeoutError: some jobs have not finished in that time.
         psycopg.errors.UndefinedObject: there is no such run.
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
@@ -143,19 +144,19 @@ def outcomes(
     *,
     partitions: int = DEFAULT_PARTITIONS,
 ) -> DataFrame:
-    """What has become of the jobs of a run so far, also of those that have not ended.
+    """The current state of each job of a run, including unfinished ones.
 
     Args:
-        spark (SparkSession): where to.
+        spark (SparkSession): the session that reads.
         dsn (str | list[str]): connection string or URL of a role that is in pgbaton_producer.
             With a list, all are read, and `database` has the index of each.
-        run_id (str): the run, as `Enqueued.run_id` has it.
-        partitions (int): how many tasks read side by side, at most.
+        run_id (str): the run, as in `Enqueued.run_id`.
+        partitions (int): maximum number of tasks that read in parallel.
 
     Returns:
         DataFrame: one row for each job: id, queue, part (0 unless sent to enqueue_inbox),
         singleton_key, payload, state, resolution, attempt, claimed_at, ended_at, last_error,
-        result. Every action reads anew. A state that is null: the job is gone.
+        result. Every action reads again. A null state means that the job no longer exists.
 
     Raises:
         psycopg.errors.UndefinedObject: there is no such run.

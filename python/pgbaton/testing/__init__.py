@@ -1,7 +1,6 @@
-"""For tests of applications: look at what was enqueued, run it, move the clock, clean up.
+"""Helpers for application tests: inspect and run enqueued jobs, move the clock, clean up.
 
-All take what a task can be enqueued to: a client, connection or session. Of an asynchronous one
-the answer has to be awaited.
+Each takes a client, connection or session. With an asynchronous one, await the result.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ def enqueued(to: Target, what: Task[..., Any] | str | None = None) -> list[JobIn
 
 
 def enqueued(to: Any, what: Task[..., Any] | str | None = None) -> Any:
-    """The jobs that are there, live or ended, in the order of their creation.
+    """The existing jobs, live or finished, in the order of their creation.
 
     Args:
         to (Client | AsyncClient): or a connection or session: it sees what its transaction has
@@ -43,7 +42,7 @@ def enqueued(to: Any, what: Task[..., Any] | str | None = None) -> Any:
         what (Task | str): those of a task or of a queue; default all.
 
     Returns:
-        list[JobInfo]: as get_job has them.
+        list[JobInfo]: as get_job returns them.
     """
     return answer(to, _enqueued.jobs(target_of(to), what))
 
@@ -78,7 +77,7 @@ def assert_enqueued(
     count: int | None = None,
     **expected: Any,
 ) -> Any:
-    """Fails unless such a job is there; it says in what the nearest one differs.
+    """Fails unless such a job exists; the message shows how the nearest one differs.
 
     Args:
         to (Client | AsyncClient): or a connection or session: it sees what its transaction has
@@ -91,10 +90,10 @@ def assert_enqueued(
             tags, state or attempt.
 
     Returns:
-        list[JobInfo]: the jobs that fit.
+        list[JobInfo]: the matching jobs.
 
     Raises:
-        AssertionError: there is none, or another number.
+        AssertionError: no job matches, or the count differs.
         TypeError: JobInfo has no such field.
     """
     return answer(to, _enqueued.fitting(target_of(to), what, payload, count, expected))
@@ -130,7 +129,7 @@ def run_jobs(
     limit: int = 1000,
     state: Any = None,
 ) -> Any:
-    """Runs what is due now, one after the other in this process, until nothing is.
+    """Runs due jobs one after the other in this process, until none is due.
 
     Jobs are claimed, run with the hooks of the worker and completed or failed as in production,
     through the real functions of the database, also in a transaction that is rolled back later.
@@ -142,15 +141,15 @@ def run_jobs(
     Args:
         to (Client | AsyncClient): or a connection or session.
         *what (Worker | Task | ModuleType): one worker, or tasks, or modules with tasks.
-        advance (bool): go on with what is due later, for example retries, by moving the clock as
-            `advance_clock` does; default false.
+        advance (bool): also run jobs that are due later, for example retries, by moving the clock
+            as `advance_clock` does; default false.
         raise_errors (bool): raise what a handler raised, after its attempt was failed, unless it
             is a Retry; default true.
-        limit (int): attempts at most; default 1000.
+        limit (int): maximum number of attempts; default 1000.
         state (Any): what handlers find in `job.state`; default None.
 
     Returns:
-        Ran: the ids of what ran, by how it ended.
+        Ran: the ids of the jobs that ran, by outcome.
 
     Raises:
         AssertionError: the limit was reached: does a job enqueue itself?
@@ -171,8 +170,8 @@ def advance_clock(to: Target, by: timedelta) -> None: ...
 def advance_clock(to: Any, by: timedelta) -> Any:
     """Moves the clock of pgbaton, so that later jobs, retries and leases are due.
 
-    It goes on from there, until the transaction is rolled back or `clean` sets it right. Clocks
-    of Python and now() of PostgreSQL stay as they are.
+    The clock keeps running from there, until the transaction is rolled back or `clean` resets it.
+    Clocks of Python and now() of PostgreSQL stay as they are.
 
     Args:
         to (Client | AsyncClient): or a connection or session, of the owner of the schema.
@@ -193,7 +192,7 @@ def clean(to: Target) -> None: ...
 
 
 def clean(to: Any) -> Any:
-    """Deletes all jobs, live and ended, and sets the clock right; queues with all their settings,
+    """Deletes all jobs, live and finished, and resets the clock; queues with all their settings,
     schedules and subscriptions stay. For tests that commit.
 
     Args:

@@ -34,7 +34,7 @@ class Ran:
 
     completed: list[int] = field(default_factory=list)
     failed: list[int] = field(default_factory=list)
-    """For good."""
+    """Permanently failed."""
     retried: list[int] = field(default_factory=list)
     """They failed and will run again."""
     released: list[int] = field(default_factory=list)

@@ -430,4 +430,6 @@ def test_a_claim_that_loses_to_other_transactions_is_made_again(
         conn.execute(before.encode())
         conn.execute("drop sequence public.tie")
     assert "cannot use the database" not in caplog.text
-    assert ("is backing off after repeated transaction conflicts: a tie" in caplog.text) is (ties > 10)
+    assert ("is backing off after repeated transaction conflicts: a tie" in caplog.text) is (
+        ties > 10
+    )

@@ -506,7 +506,9 @@ def test_a_final_failure_is_an_error_in_the_log(
     assert [r.levelno for r in records] == [logging.WARNING, logging.WARNING, logging.ERROR]
     said = [r.getMessage() for r in records]
     assert said[1].startswith(f"job {job_id} of queue mail failed, attempt 2 of 3: ValueError: ")
-    assert said[2].startswith(f"job {job_id} of queue mail failed permanently, attempt 3 of 3: Value")
+    assert said[2].startswith(
+        f"job {job_id} of queue mail failed permanently, attempt 3 of 3: Value"
+    )
     for record in records:
         assert record.exc_info
         assert isinstance(record.exc_info[1], ValueError)

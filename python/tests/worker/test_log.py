@@ -76,7 +76,9 @@ def test_a_failure_is_logged_with_its_traceback(
     with running(worker):
         wait_for_state(client, job_id, "failed")
     [record] = [r for r in caplog.records if r.__dict__.get("pgbaton_event") == "failed"]
-    said = f"job {job_id} of queue mail failed permanently, attempt 1 of 1: ValueError: no such street"
+    said = (
+        f"job {job_id} of queue mail failed permanently, attempt 1 of 1: ValueError: no such street"
+    )
     assert record.message.startswith(said)
     assert 'raise ValueError("no such street")' in caplog.text
     fields = record.__dict__

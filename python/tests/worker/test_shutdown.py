@@ -129,7 +129,9 @@ def test_what_does_not_finish_in_time_goes_back_without_costing_an_attempt(
     process.send(signal.SIGTERM)
     assert process.end() == 0
     assert process.has_said(f"interrupted {ids[1]}")
-    assert process.has_logged(f"job {ids[0]} of queue mail is released while its handler is still running")
+    assert process.has_logged(
+        f"job {ids[0]} of queue mail is released while its handler is still running"
+    )
     for job in map(client.get_job, ids):
         assert (job.state, job.attempt, job.error_message) == ("retry", 0, None)
     assert len(client.claim_job_batch("next", ["mail"])) == 3

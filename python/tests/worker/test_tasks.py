@@ -572,7 +572,9 @@ def test_attributes_of_a_function_are_not_those_of_its_task() -> None:
 
 def test_rules_of_a_process_must_travel(worker: Worker) -> None:
     rules: Any = {ValueError: lambda error: None}
-    with pytest.raises(TypeError, match="rules must be module-level functions for a process handler"):
+    with pytest.raises(
+        TypeError, match="rules must be module-level functions for a process handler"
+    ):
         worker.handler("mail", process=True, rules=rules)
 
 

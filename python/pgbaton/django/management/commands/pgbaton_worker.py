@@ -65,7 +65,9 @@ class Command(BaseCommand):
             "--queue", action="append", metavar="NAME", help="only this one; may be repeated"
         )
         parser.add_argument("--worker-id", help="its name; default host, process and a random part")
-        parser.add_argument("--listen-dsn", help="a direct connection to listen on, bypassing a pooler")
+        parser.add_argument(
+            "--listen-dsn", help="a direct connection to listen on, bypassing a pooler"
+        )
         parser.add_argument("--tag", action="append", dest="tags", help="only jobs with this tag")
         for name, text in NUMBERS.items():
             parser.add_argument(_flag(name), type=int, metavar="N", help=text)
