@@ -53,7 +53,7 @@ async def maintain(client: AsyncClient, once_a_minute: bool = True) -> float:
     extra = {"pgbaton_event": "maintenance"}
     try:
         if failed := (await client.run_maintenance(once_a_minute=once_a_minute)).get("failed"):
-            log.error("run_maintenance partly failed: %s", failed, extra=extra)
+            log.error("run_maintenance failed in part: %s", failed, extra=extra)
     except psycopg.Error as error:
         if passes(error):
             raise
