@@ -386,7 +386,7 @@ def test_another_database_says_what_to_do() -> None:
     engine = create_engine("sqlite://")
     with Session(engine) as session, engine.connect() as connection:
         for thing in (session, connection):
-            with pytest.raises(TypeError, match=r"to sqlite: .*PostgreSQL, pass"):
+            with pytest.raises(TypeError, match=r"to sqlite: .*needs a PostgreSQL connection"):
                 Client(connection=thing).enqueue_job("mail")
     engine.dispose()
 
