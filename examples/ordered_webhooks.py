@@ -61,7 +61,7 @@ def subscribe(client: Client) -> None:
             queue,
             max_attempts=16,
             backoff_schedule=backoff,
-            on_exhausted="continue",  # 'block' would hold the order's events until somebody looks
+            on_exhausted="continue",  # 'block' would hold the order's events until an operator acts
         )
         for topic in topics:
             client.subscribe(queue, topic)

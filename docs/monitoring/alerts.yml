@@ -7,7 +7,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: The exporter cannot ask the database, or may not.
+          summary: The exporter cannot reach the database, or lacks permission.
       - alert: PgbatonJobsWait
         expr: pgbaton_oldest_ready_age_seconds > 600 unless on (queue) pgbaton_queue_paused == 1
         for: 5m
@@ -15,7 +15,7 @@ groups:
         annotations:
           summary: A job of queue {{ $labels.queue }} has been ready for {{ $value | humanizeDuration }}.
       - alert: PgbatonSlowToClaim
-        # What ended lately waited; PgbatonJobsWait is about what waits now. Of a FIFO queue it includes the line of the key.
+        # The wait of recently finished jobs, including time behind their key; PgbatonJobsWait covers jobs that wait now.
         expr: histogram_quantile(0.95, sum by (queue, le) (rate(pgbaton_job_wait_seconds_bucket[15m]))) > 300
         for: 10m
         labels: {severity: warning}
@@ -39,12 +39,12 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Leases of queue {{ $labels.queue }} keep ending while jobs run; {{ $value | humanize }} were lost in ten minutes.
+          summary: Leases of queue {{ $labels.queue }} keep expiring while jobs run; {{ $value | humanize }} were lost in ten minutes.
       - alert: PgbatonDeadLetters
         expr: increase(pgbaton_failed_attempts_total[15m]) > 0 and on (queue) pgbaton_jobs{state="failed"} > 0
         labels: {severity: warning}
         annotations:
-          summary: Jobs of queue {{ $labels.queue }} fail, and some have failed for good.
+          summary: Jobs of queue {{ $labels.queue }} fail, and some have failed permanently.
       - alert: PgbatonKeysBlocked
         expr: pgbaton_longest_block_seconds > 300
         for: 1m
@@ -74,4 +74,4 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Ended jobs of queue {{ $labels.queue }} have not been counted for an hour.
+          summary: Finished jobs of queue {{ $labels.queue }} have not been counted for an hour.

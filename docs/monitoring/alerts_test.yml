@@ -35,7 +35,7 @@ tests:
         exp_alerts: [{exp_labels: {severity: warning, check: blocked jobs}, exp_annotations: {summary: "There have been blocked jobs for an hour: pgbaton doctor."}}]
       - eval_time: 8m
         alertname: PgbatonDatabaseUnreachable
-        exp_alerts: [{exp_labels: {severity: critical}, exp_annotations: {summary: "The exporter cannot ask the database, or may not."}}]
+        exp_alerts: [{exp_labels: {severity: critical}, exp_annotations: {summary: "The exporter cannot reach the database, or lacks permission."}}]
       - eval_time: 8m
         alertname: PgbatonJobsWait
         exp_alerts: [{exp_labels: {severity: warning, queue: mail}, exp_annotations: {summary: "A job of queue mail has been ready for 11m 40s."}}]
@@ -50,10 +50,10 @@ tests:
         exp_alerts: [{exp_labels: {severity: warning}, exp_annotations: {summary: "2 workers hold jobs and send no heartbeats."}}]
       - eval_time: 30m
         alertname: PgbatonLeasesLost
-        exp_alerts: [{exp_labels: {severity: warning, queue: mail}, exp_annotations: {summary: "Leases of queue mail keep ending while jobs run; 50 were lost in ten minutes."}}]
+        exp_alerts: [{exp_labels: {severity: warning, queue: mail}, exp_annotations: {summary: "Leases of queue mail keep expiring while jobs run; 50 were lost in ten minutes."}}]
       - eval_time: 8m
         alertname: PgbatonDeadLetters
-        exp_alerts: [{exp_labels: {severity: warning, queue: mail}, exp_annotations: {summary: "Jobs of queue mail fail, and some have failed for good."}}]
+        exp_alerts: [{exp_labels: {severity: warning, queue: mail}, exp_annotations: {summary: "Jobs of queue mail fail, and some have failed permanently."}}]
       - eval_time: 8m
         alertname: PgbatonKeysBlocked
         exp_alerts: [{exp_labels: {severity: warning, queue: orders}, exp_annotations: {summary: "A key of queue orders has been blocked for 6m 40s."}}]
@@ -65,4 +65,4 @@ tests:
         exp_alerts: [{exp_labels: {severity: critical, check: notify queue}, exp_annotations: {summary: "pgbaton.health() says that notify queue is bad: pgbaton doctor."}}]
       - eval_time: 8m
         alertname: PgbatonCountersStandStill
-        exp_alerts: [{exp_labels: {severity: warning, queue: mail}, exp_annotations: {summary: "Ended jobs of queue mail have not been counted for an hour."}}]
+        exp_alerts: [{exp_labels: {severity: warning, queue: mail}, exp_annotations: {summary: "Finished jobs of queue mail have not been counted for an hour."}}]

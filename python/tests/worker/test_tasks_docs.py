@@ -117,7 +117,7 @@ def test_the_hooks(
     said = capsys.readouterr().out
     assert re.search(rf"job {good} took \d+\.\d s\n", said)
     assert "attempt 1 of 1: ValueError('no funds')\n" in said
-    assert f"job {bad} failed for good: ValueError: no funds (" in said
+    assert f"job {bad} failed permanently: ValueError: no funds (" in said
     assert {found["job_id"] for found in seen if "job_id" in found} == {good, bad}
     assert [found for found in seen if "job_id" not in found] == [{"queue": "mail"}] * 2
 
