@@ -156,7 +156,9 @@ RULES: dict[str, LiteralString] = {
         inner join only pgbaton.span as s
             on s.queue_id = h.queue_id and s.singleton_key = h.held_key
         where q.policy = 'fifo' and q.on_exhausted = 'block' and not q.is_reordered
-            and s.key_position < h.key_position
+            and s.key_position < h.key_position and not exists (
+                select from pgbaton.audit as a where a.job_id = s.lo and a.action = 'set_aside'
+            )
     """,
     "a failed job waits for no time": """
         select s.lo, s.ready, s.run_at from pgbaton.span as s

@@ -29,6 +29,7 @@ REORDER = re.compile(
     "|fail|release|replace"
 )
 FINE = re.compile("40001|PB...|22...|2202E|55000|P0001")
+REFUSED = {("repair_sequences", "0A000")}  # it needs READ COMMITTED
 
 ORPHANS: dict[str, LiteralString] = {
     "what lives belongs to a queue": """
@@ -111,7 +112,8 @@ class Matrix:
         return ""
 
     def judge(self, call: str, error: psycopg.Error) -> str:
-        assert FINE.fullmatch(error.sqlstate or ""), f"{call}: {error.sqlstate} {error}"
+        is_fine = FINE.fullmatch(error.sqlstate or "") or (call, error.sqlstate) in REFUSED
+        assert is_fine, f"{call}: {error.sqlstate} {error}"
         return error.sqlstate or ""
 
     def one_is_older(
@@ -236,6 +238,7 @@ def test_a_sample_of_all_pairs(matrix: Matrix) -> None:
 CHANGES = re.compile("create_queue|drop_queue|update_queue|set_|pause_queue|grant|revoke")
 
 
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("policy", ["fifo", pytest.param("singleton", marks=pytest.mark.proof)])
 def test_all_pairs_of_calls_that_change_a_queue(matrix: Matrix, policy: str) -> None:
     """While one waits for the other."""

@@ -389,6 +389,8 @@ begin
     end loop;
     update pgbaton.span as s set run_at = clock_timestamp() - interval '1 ms'
     where s.run_at > clock_timestamp() and s.queue_id = any (v_ids);
+    update pgbaton.job_wait as w set run_at = clock_timestamp() - interval '1 ms'
+    where w.run_at > clock_timestamp() and w.queue_id = any (v_ids);
     commit;
     for i in 1 .. 30 loop
         exit when queues = '{}';
