@@ -17,11 +17,14 @@ begin
             message = format('missed_runs is %s', coalesce(quote_literal(missed_runs), 'null')),
             hint = 'Pass ''coalesce'' (one job for all), ''skip'' (none) or ''all'' (one each).';
     end if;
-    select case when pgbaton._cron_zone(time_zone) = time_zone then z.name else upper(time_zone) end
-    into v_new.time_zone
-    from pg_timezone_names as z
-    where lower(z.name collate "C") = lower(pgbaton._cron_zone(time_zone) collate "C");
-    if not found then
+    -- pg_timezone_names reads every zone file, so the default is not looked up.
+    v_new.time_zone := case when time_zone = 'UTC' then time_zone else (
+        select case when pgbaton._cron_zone(time_zone) = time_zone then z.name else upper(time_zone) end
+        from pg_timezone_names as z
+        where lower(z.name collate "C") = lower(pgbaton._cron_zone(time_zone) collate "C")
+        limit 1
+    ) end;
+    if v_new.time_zone is null then
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('time zone %s is unknown', coalesce(quote_literal(time_zone), 'null')),
