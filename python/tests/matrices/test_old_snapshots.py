@@ -71,9 +71,9 @@ class Matrix:
         self.db.rows("select public.clear()")
 
     def arrange(self, policy: str) -> dict[str, Any]:
-        if self.number % 50 == 0:
+        if self.number % 5 == 0:  # the checks read whole tables
             self.clear()
-        if self.number % 500 == 0:
+        if self.number % 250 == 0:
             self.db.rows("vacuum")
         self.number += 1
         name, _, rule = policy.partition(" ")
@@ -274,7 +274,7 @@ def test_pairs_that_were_wrong(matrix: Matrix, mode: str) -> None:
 
 
 def run_all_pairs(matrix: Matrix, mode: str, part: int) -> None:
-    """An hour for each mode, in a file of its own: two processes of tests share them."""
+    """Each mode has a file of its own, so that they run in parallel."""
     chosen = cells([mode], ["fifo"])
     others = cells([mode], POLICIES[1:])
     chosen += random.Random(mode).sample(others, len(others) // 12)
