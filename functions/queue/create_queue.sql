@@ -49,6 +49,7 @@ begin
     v_wanted.is_paused := v_existing.is_paused;
     v_wanted.created_at := v_existing.created_at;
     v_wanted.is_limited := v_existing.is_limited;
+    v_wanted.is_reordered := v_existing.is_reordered;
     if v_wanted is distinct from v_existing then
         raise exception using
             errcode = 'PB007',

@@ -175,7 +175,6 @@ def test_keys_without_rows_lose_no_job(db, open_session, sound):
 
 
 def test_a_producer_with_the_row_overtakes_one_that_cannot_see_it(db, open_session, sound):
-    db.rows("select pgbaton.create_fifo_queue('q')")
     holder, unseeing, seeing = open_session(), open_session(), open_session()
     holder.begin_with_snapshot("repeatable read")
     unseeing.begin_with_snapshot("repeatable read")
