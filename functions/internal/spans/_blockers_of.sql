@@ -24,10 +24,14 @@ begin
         where s.queue_id = v_span.queue_id and s.singleton_key = v_span.singleton_key
             and s.slot is not null and s.held_key is not null;
         -- The nearest one is enough: its own blockers include the one before it.
+        if v_span.run_at = 'infinity' and job_id > v_span.lo then
+            return query select job_id - 1, false;
+            return;
+        end if;
         return query
-        select a.lo, false
+        select a.hi, false
         from (
-            select s.lo, s.run_at from only pgbaton.span as s
+            select s.hi, s.run_at from only pgbaton.span as s
             where s.queue_id = v_span.queue_id and s.singleton_key = v_span.singleton_key and s.state = 'waiting'
                 and s.key_position < v_span.key_position
             order by s.queue_id desc, s.singleton_key desc, s.key_position desc
