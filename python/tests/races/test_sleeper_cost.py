@@ -79,6 +79,7 @@ def test_sleeping_and_waking_stays_as_cheap_under_an_old_snapshot(
         run(300)
         first = thrice(max)
         run(times)
+        conn.execute("vacuum analyze pgbaton.sleeper")  # as autovacuum does, perhaps with no row
         last = thrice(min)
     print(f"{sleepers} others asleep, after 300 and {times + 300} times: {first} {last}")
     # What is tidied now and then reads a few pages more or less, however often it was done.
