@@ -14,9 +14,7 @@ declare
 begin
     v_spans := pgbaton._carve(
         array(
-            select g.id
-            from only pgbaton.span as s
-            cross join lateral generate_series(s.lo, s.hi) as g (id)
+            select s.lo from only pgbaton.span as s
             where s.state = 'failed' and not s.ready and s.run_at is null
                 and (v_queue_ids is null or s.queue_id = any (v_queue_ids))
                 and (s.held_key is null or force)

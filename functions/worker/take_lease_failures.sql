@@ -15,9 +15,17 @@ declare
 begin
     perform pgbaton._check_flat('job_types', array_ndims(job_types));
     return query
-    with chosen as materialized (
+    -- One index probe for each lane that has failures: there may be thousands of lanes, or of others' failures.
+    with recursive failed_lanes (id) as (
+        select (select o.lane_id from pgbaton.lease_failure as o order by o.lane_id limit 1)
+        union all
+        select (select o.lane_id from pgbaton.lease_failure as o where o.lane_id > p.id order by o.lane_id limit 1)
+        from failed_lanes as p
+        where p.id is not null
+    ), chosen as materialized (
         select f.*, l.job_type, l.tags as lane_tags, l.priority
-        from pgbaton.lane as l
+        from failed_lanes as p
+        cross join lateral (select n.* from pgbaton.lane as n where n.id = p.id offset 0) as l
         cross join lateral (
             select o.ctid as row_id, o.lease_token, o.lease_until, o.attempt, pgbaton._live_span(o.job_id) as span
             from pgbaton.lease_failure as o

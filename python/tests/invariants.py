@@ -151,18 +151,20 @@ RULES: dict[str, LiteralString] = {
                 ))
     """,
     "no job is ahead of its key's holder, where the search for the next one starts": """
-        select s.lo, s.state, h.lo from only pgbaton.span as h
-        inner join pgbaton.queue as q on q.id = h.queue_id
-        inner join only pgbaton.span as s
-            on s.queue_id = h.queue_id and s.singleton_key = h.held_key
-        where q.policy = 'fifo' and q.on_exhausted = 'block' and not q.is_reordered
-            and s.key_position < h.key_position and not exists (
-                select from pgbaton.audit as a where a.job_id = s.lo and a.action = 'set_aside'
-            )
+        select s.lo, s.state from (
+            select n.*, min(n.key_position) filter (where n.held_key is not null)
+                over (partition by n.queue_id, n.singleton_key) as holder_position
+            from only pgbaton.span as n
+        ) as s
+        where s.key_position < s.holder_position and exists (
+            select from pgbaton.queue as q
+            where q.id = s.queue_id and q.policy = 'fifo' and q.on_exhausted = 'block'
+                and not q.is_reordered
+        ) and s.lo not in (select a.job_id from pgbaton.audit as a where a.action = 'set_aside')
     """,
-    "a failed job waits for no time": """
-        select s.lo, s.ready, s.run_at from pgbaton.span as s
-        where s.state = 'failed' and (s.ready or s.run_at is not null)
+    "a failed job has a span of its own and waits for no time": """
+        select s.lo, s.hi, s.ready, s.run_at from pgbaton.span as s
+        where s.state = 'failed' and (s.hi > s.lo or s.ready or s.run_at is not null)
     """,
     "only a leased span has a token, or one that was recovered or reserved": """
         select s.lo, s.state, s.lease_token, s.lease_until from pgbaton.span as s

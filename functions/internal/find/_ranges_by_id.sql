@@ -4,6 +4,7 @@ create or replace function pgbaton._ranges_by_id(
 )
 returns setof pgbaton.job_range
 language plpgsql stable
+set enable_sort = off  -- else, with statistics of a small table, history is read by day and sorted
 as $$
 begin
     if oldest_first then

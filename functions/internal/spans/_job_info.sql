@@ -30,12 +30,18 @@ begin
     cross join lateral (
         select n.id, n.name, n.max_attempts from pgbaton.queue as n where n.id = l.queue_id offset 0
     ) as q
-    left join pgbaton.span as s on pgbaton._covers(s.lo, s.hi, j.id)
-    left join pgbaton.job_history as h on h.day = j.day and pgbaton._covers(h.lo, h.hi, j.id)
+    left join lateral (
+        select n.* from pgbaton.span as n where pgbaton._covers(n.lo, n.hi, j.id) offset 0
+    ) as s on true
+    left join lateral (
+        select n.* from pgbaton.job_history as n where n.day = j.day and pgbaton._covers(n.lo, n.hi, j.id) offset 0
+    ) as h on true
     left join lateral (
         select n.run_at from pgbaton.job_wait as n where n.child_id = j.id and s.run_at = 'infinity' limit 1
     ) as w on true
-    left join pgbaton.job_report as r on r.job_id = j.id and r.day = j.day
+    left join lateral (
+        select n.* from pgbaton.job_report as n where n.job_id = j.id and n.day = j.day offset 0
+    ) as r on true
     -- Neither is what was staged for spark_commit.
     where j.id = _job_info.job_id and coalesce(s.lo, h.lo) is not null
         and (v_allowed is null or q.id = any (v_allowed));
