@@ -29,7 +29,7 @@ SEEN = """
     create table public.written (place bigint generated always as identity, tbl text, op text, row_name text);
     create function public.row_name(tbl text, r jsonb) returns text language sql immutable as $$
         select case
-            when tbl ~ '^job(_2|_def|$)' then r ->> 'payload'
+            when tbl ~ '^job(_2|_def|$)' then coalesce(nullif(r ->> 'payload', '{}'), r ->> 'id')
             when r ->> 'singleton_key' <> '' and tbl <> 'dedup' then concat_ws(' ', r ->> 'queue_id', r ->> 'singleton_key')
             else (
                 select string_agg(r ->> k.name, ' ' order by k.place) from unnest(array[
@@ -76,8 +76,8 @@ def days(db: Session, clock: Clock) -> None:
     """Three days, each with jobs that are done and one that is kept."""
     for day in range(3):
         db.rows("select pgbaton.run_maintenance()")
-        done = db.enqueue_batch("mail", 30)
-        for token in {*db.claim("mail", 30).values()}:
+        done = db.enqueue_batch("mail", 3)  # one history row, which retention deletes as a whole
+        for token in {*db.claim("mail", 3).values()}:
             db.rows("select pgbaton.complete_jobs(%s, %s)", done, token)
         db.rows("select pgbaton.enqueue_job('later', %s, run_at => '2100-01-01')", f'"kept {day}"')
         clock.advance("1 day")
