@@ -5,7 +5,7 @@ set lock_timeout = '50ms'
 as $$
 declare
     v_day date;
-    v_partition text;
+    v_table text;
     v_count integer := 0;
 begin
     lock table only pgbaton.job, only pgbaton.job_history, only pgbaton.job_report, only pgbaton.job_error
@@ -13,8 +13,10 @@ begin
     foreach v_day in array days loop
         delete from pgbaton.watermark as w where w.kind = 'empty day' and w.lane_id = v_day - date '1970-01-01';
         continue when not pgbaton._is_day_empty(v_day);  -- a producer of that day has committed since
-        for v_partition in select p.partition::text from pgbaton._daily_partitions() as p where p.day = v_day loop
-            execute format('drop table %s', v_partition);
+        for v_table in
+            select p.parent || to_char(v_day, '_YYYYMMDD') from pgbaton._daily_partitions() as p where p.day = v_day
+        loop
+            execute format('drop table pgbaton.%I', v_table);
         end loop;
         v_count := v_count + 1;
     end loop;
