@@ -5,6 +5,13 @@ as $$
 declare
     v_los bigint[];
 begin
+    if to_enqueue then
+        perform from pgbaton.dedup as d
+        where d.job_id = any (job_ids)
+            and d.queue_id = any (array(select s.queue_id from only pgbaton.span as s where s.lo = any (job_ids)))
+        order by d.queue_id, d.dedup_id
+        for update;
+    end if;
     v_los := array(
         select s.lo from only pgbaton.span as s
         where s.lo = any (job_ids) and s.state = 'failed'
@@ -30,5 +37,5 @@ begin
 end;
 $$;
 comment on function pgbaton._lock_failed(bigint[], boolean) is
-'Locks what retry_job, or requeue_dead_job, takes one after the other for each of these jobs: first all of their spans,
-then all of their keys, both sorted. Returns those that are failed still, in the given order.';
+'Locks what retry_job, or requeue_dead_job, takes one after the other for each of these jobs: for a requeue their dedup
+ids, then their spans, then their keys, each sorted. Returns those that are still failed, in the given order.';

@@ -480,6 +480,25 @@ def test_replacing_jobs_and_retrying_failed_ones_of_their_keys(
     sound()
 
 
+def test_requeuing_many_jobs_and_a_replacement_of_one(
+    db: Session, keys: Keys, gate: Session, first: Session, second: Session, sound: Sound
+) -> None:
+    db.rows("select pgbaton.update_queue('q', max_attempts => 1)")
+    db.rows(JOBS, jobs(dedup_id=["a", "b"], singleton_key=[keys.low, keys.mid]))
+    for job, token in db.claim("q").items():
+        db.rows("select pgbaton.fail_job(%s, 'no', %s)", job, token)
+    gate.begin()
+    lock_key(gate, keys.mid)
+    call = """select done from pgbaton.act_on_jobs('requeue', '{"queue": "q"}')"""
+    requeuing = first.start(call).until_blocked(gate)
+    replacement = replacing(dedup_id=["a"], singleton_key=[keys.low])
+    putting = second.start(JOBS, replacement).until_blocked(first)
+    gate.rollback()
+    assert (requeuing.refusal(), putting.refusal()) == (None, None)
+    assert (requeuing.one(), putting.one()) == (2, "replaced")
+    sound()
+
+
 # Jobs that move while they are waited for ---------------------------------------------------------
 OF_SEVERAL = {
     "complete_jobs": "select from pgbaton.complete_jobs(%(jobs)s, %(token)s)",
