@@ -121,7 +121,7 @@ def test_a_job_that_replaces_another_one(run: Command, client: Client) -> None:
     refused = run(*once, "--debounce", "1 min", "--max-wait", "30 s")
     assert "is not above debounce" in refused.stderr
     refused = run("enqueue", "mail", "--debounce", "1 min")
-    assert "pass --replace-duplicates" in refused.stderr
+    assert "Pass --replace-duplicates" in refused.stderr
     assert run(*once, "--skip-duplicates").exit_code == 2
 
 

@@ -151,7 +151,7 @@ def test_a_limit_of_each_key(gateway: Served, client: Client, path: str, queue: 
         ({"rateCount": 3, "rateInterval": 1000, "rateBurst": 2}, "burst"),
         ({"rateCount": 3, "rateInterval": 0}, "rate_interval"),
         ({"keyRateCount": 101, "keyRateInterval": 1}, "key_rate_count"),
-        ({"keyRateInterval": 1000}, "key rate"),
+        ({"keyRateInterval": 1000}, "only one of key_rate_count"),
         ({"keyRateCount": 5, "keyRateInterval": 1000, "keyRateBurst": 2}, "burst"),
         ({"perKey": 1}, "the body has 'perKey'"),
     ],
