@@ -1,8 +1,9 @@
 -- locks: jobs, live_jobs, finished_jobs, long_blocked_keys
 -- Barriers: what a caller asks for, which may raise or tell what it sees, is computed for rows of their queues only.
 -- The day is compared as a range: an equality would offer the planner a hash join by day alone, which pairs each job of
--- the day with every span. A span has at most 64 ids: said more than once in each direction, so that one job finds its
--- span through the index, and a span its jobs: the planner takes each for a bound of its own.
+-- the day with every span. A span has at most 64 ids, so a job finds its span through the index, and a span its jobs.
+-- The planner assumes that each bound keeps a third of an index. Repeating the bound that both indexes use brings that
+-- estimate near the real one; otherwise, without statistics, it scans one table and probes the other for every row.
 -- Lane, queue and report are found by their keys, after the two, whatever the statistics say.
 create or replace view pgbaton.live_jobs with (security_barrier) as
 select
@@ -15,7 +16,7 @@ inner join pgbaton.job as j
     on
         j.day between s.day and s.day and j.id between s.lo and s.hi and s.lo > j.id - 64
         and s.hi <= least(j.id, 9223372036854775744) + 63
-        and s.lo >= j.id - 63 and j.id < s.lo + 64 and j.id > s.hi - 64
+        and s.lo <= j.id and s.lo <= j.id and s.lo <= j.id and s.lo <= j.id
 cross join
     lateral (
         select n.job_type, n.tags, n.priority from pgbaton.lane as n
@@ -47,7 +48,7 @@ from pgbaton.job_history as h
 inner join pgbaton.job as j
     on
         j.day between h.day and h.day and j.id between h.lo and h.hi and h.lo > j.id - 64
-        and h.lo >= j.id - 63 and j.id < h.lo + 64 and j.id > h.hi - 64
+        and h.lo <= j.id and h.lo <= j.id and h.lo <= j.id and h.lo <= j.id
 cross join
     lateral (
         select n.job_type, n.tags, n.priority from pgbaton.lane as n
