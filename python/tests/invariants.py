@@ -189,12 +189,18 @@ UNREACHABLE: LiteralString = """
 """
 
 
-def assert_sound(conn: psycopg.Connection[Any]) -> None:
+def assert_rules(conn: psycopg.Connection[Any], rules: dict[str, LiteralString]) -> None:
     """Fails with the first rule that does not hold and the rows that break it."""
-    conn.execute("set jit = off")  # compiling these takes longer than running them
-    for rule, query in RULES.items():
-        broken = conn.execute(query).fetchall()
+    # One statement: the matrices check the rules after each of their cells.
+    lists = ", ".join(f"array(select r::text from ({query}) as r)" for query in rules.values())
+    found = conn.execute(f"select {lists}").fetchone()
+    for rule, broken in zip(rules, found, strict=True):
         assert not broken, f"{rule}: broken by {broken}"
+
+
+def assert_sound(conn: psycopg.Connection[Any]) -> None:
+    conn.execute("set jit = off")  # compiling these takes longer than running them
+    assert_rules(conn, RULES)
 
 
 def empty_public(conn: psycopg.Connection[Any]) -> None:

@@ -15,7 +15,7 @@ from typing import Any, LiteralString, cast
 
 import psycopg
 import pytest
-from invariants import assert_sound
+from invariants import assert_rules, assert_sound
 from proof import record
 from sampling import sampled, seeded
 from sessions import Session
@@ -73,8 +73,8 @@ class Matrix:
     def arrange(self, policy: str) -> dict[str, Any]:
         if self.number % 5 == 0:  # the checks read whole tables
             self.clear()
-        if self.number % 250 == 0:
-            self.db.rows("vacuum")
+        if self.number % 50 == 0:
+            self.db.rows("vacuum (truncate false)")
         self.number += 1
         name, _, rule = policy.partition(" ")
         queue = f"q{self.number}"
@@ -161,9 +161,7 @@ class Matrix:
 
     def check(self, f: str, g: str, mode: str, policy: str, scene: dict[str, Any]) -> None:
         assert_sound(self.db.conn)
-        for rule, query in ORPHANS.items():
-            broken = self.db.rows(query)
-            assert not broken, f"{rule}: broken by {broken}"
+        assert_rules(self.db.conn, ORPHANS)
         self.db.rows("select pgbaton.job_totals(max_age => '0')")
         self.claim_nothing_paused(scene["queue"])
         queues = [scene["queue"], scene["beside"]]
