@@ -17,6 +17,7 @@ inner join pgbaton.job as j
         j.day between s.day and s.day and j.id between s.lo and s.hi and s.lo > j.id - 64
         and s.hi <= least(j.id, 9223372036854775744) + 63
         and s.lo <= j.id and s.lo <= j.id and s.lo <= j.id and s.lo <= j.id
+        and s.hi >= j.id and s.hi >= j.id  -- ready_span is indexed by hi
 cross join
     lateral (
         select n.job_type, n.tags, n.priority from pgbaton.lane as n
