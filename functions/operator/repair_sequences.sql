@@ -7,13 +7,13 @@ declare
     v_count integer;
 begin
     perform pgbaton._require_all_queues('operate');
-    if not pgbaton._is_read_committed() then
-        raise exception using
-            errcode = 'feature_not_supported',
-            message = 'repair_sequences must see all committed jobs',
-            hint = 'Call it under READ COMMITTED.';
-    end if;
     perform pg_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 0);
+    if not pgbaton._sees_all() then
+        raise exception using
+            errcode = 'serialization_failure',
+            message = 'jobs may have been added since the snapshot of this transaction',
+            hint = 'Run the transaction again, with this call first, or use READ COMMITTED.';
+    end if;
     if not exists (select from pgbaton._sequences_behind()) then
         return 0;
     end if;
@@ -74,4 +74,5 @@ $$;
 comment on function pgbaton.repair_sequences() is
 'Advances the sequences past all stored values and returns how many it changed; it does nothing and returns 0 if none is
 behind. Call it after a switch-over to a logical subscriber, which has no sequence values; until then enqueues and
-claims raise 55000. Reads all jobs. Raises PB009 for a queue-restricted role, or 0A000 unless under READ COMMITTED.';
+claims raise 55000. Reads all jobs. Raises PB009 for a queue-restricted role, or 40001 above READ COMMITTED if
+the snapshot may be out of date.';

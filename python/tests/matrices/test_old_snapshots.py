@@ -29,7 +29,6 @@ REORDER = re.compile(
     "|fail|release|replace"
 )
 FINE = re.compile("40001|PB...|22...|2202E|55000|P0001")
-REFUSED = {("repair_sequences", "0A000")}  # it needs READ COMMITTED
 
 ORPHANS: dict[str, LiteralString] = {
     "what lives belongs to a queue": """
@@ -112,8 +111,7 @@ class Matrix:
         return ""
 
     def judge(self, call: str, error: psycopg.Error) -> str:
-        is_fine = FINE.fullmatch(error.sqlstate or "") or (call, error.sqlstate) in REFUSED
-        assert is_fine, f"{call}: {error.sqlstate} {error}"
+        assert FINE.fullmatch(error.sqlstate or ""), f"{call}: {error.sqlstate} {error}"
         return error.sqlstate or ""
 
     def one_is_older(

@@ -232,6 +232,7 @@ def test_calls_that_must_see_all_jobs_of_a_queue(
         "select pgbaton.set_fifo_mode('q', false, true)",
         "select pgbaton.set_queue_limits('q', max_running => 1)",
         "select pgbaton.drop_queue('q', true)",
+        "select pgbaton.repair_sequences()",
     ]
     for call in calls:
         old = open_session()
@@ -246,3 +247,15 @@ def test_calls_that_must_see_all_jobs_of_a_queue(
     old.begin_with_snapshot(level)
     assert old.refusal("select pgbaton.enqueue_job('unknown')") == "PB001"
     old.rollback()
+
+
+@pytest.mark.parametrize("level", ["repeatable read", "serializable"])
+def test_sequences_are_repaired_at_every_level(db: Session, open_session: Open, level: str) -> None:
+    db.rows("select pgbaton.create_fifo_queue('q')")
+    earlier = db.enqueue("q", "k")
+    db.rows("select setval('pgbaton.job_id_seq', 1, false)")
+    operator = open_session()
+    operator.begin(level)
+    assert operator.one("select pgbaton.repair_sequences()") > 0
+    operator.commit()
+    assert open_session().enqueue("q", "k") > earlier
