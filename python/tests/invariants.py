@@ -148,6 +148,9 @@ RULES: dict[str, LiteralString] = {
                 and s.run_at is null and not exists (
                     select from pgbaton.paused_key as p
                     where p.queue_id = s.queue_id and p.singleton_key = s.held_key
+                    -- Or its key was resumed, and the next claim makes it ready.
+                    union all select from pgbaton.baton_release as r
+                    where r.queue_id = s.queue_id and r.singleton_key = s.held_key
                 ))
     """,
     "no job is ahead of its key's holder, where the search for the next one starts": """

@@ -108,3 +108,24 @@ def test_a_renewal_misses_no_pause_of_its_key_batch(db, worker, isolation):
     db.rows(PAUSE, "a")
     assert worker.refusal("select pgbaton.extend_leases(%s, %s)", jobs, token) == "40001"
     worker.rollback()
+
+
+@pytest.mark.parametrize(
+    "change",
+    ["select pgbaton.change_priority('q', %s, 200)", "select pgbaton.reschedule_job('q', %s)"],
+)
+def test_a_job_that_moves_while_its_key_is_resumed_is_claimed(
+    db, worker, open_session, sound, change
+):
+    job = db.enqueue("q", "a")
+    db.rows(PAUSE, "a")
+    assert worker.claim("q") == {}
+    operator = open_session()
+    operator.begin()
+    operator.rows(change, job)
+    resuming = db.start(RESUME, "a").until_blocked(operator)
+    operator.commit()
+    assert resuming.refusal() is None
+    sound()
+    assert list(worker.claim("q")) == [job]
+    sound()
