@@ -195,7 +195,7 @@ UNREACHABLE: LiteralString = """
 def assert_rules(conn: psycopg.Connection[Any], rules: dict[str, LiteralString]) -> None:
     """Fails with the first rule that does not hold and the rows that break it."""
     # One statement: the matrices check the rules after each of their cells.
-    lists = ", ".join(f"array(select r::text from ({query}) as r)" for query in rules.values())
+    lists = ", ".join(f"array(select r::text from ({q}) as r)" for q in rules.values())  # noqa: S608
     found = conn.execute(f"select {lists}").fetchone()
     for rule, broken in zip(rules, found, strict=True):
         assert not broken, f"{rule}: broken by {broken}"
