@@ -39,6 +39,8 @@ def queues(db: Session) -> None:
     db.rows("select pgbaton.create_fifo_queue('orders'), pgbaton.create_queue('mail')")
     # Lanes and days are there, so that sessions wait for nothing but keys.
     db.rows("select pgbaton.enqueue_batch(q, '{}') from unnest(array['orders', 'mail']) as q")
+    # Until an id was drawn, an enqueue reads the jobs, which may raise 40001 under SERIALIZABLE.
+    db.rows("select nextval('pgbaton.job_id_seq')")
 
 
 @pytest.fixture(autouse=True)
