@@ -246,6 +246,7 @@ def test_producers_and_the_labels_of_each_other(
 
 
 @pytest.mark.proof
+@pytest.mark.timeout(900)
 def test_producers_and_workers(strangers: tuple[Stranger, Stranger], sound: Sound) -> None:
     for f, g in itertools.product(CALLS, WORKING):
         meet(strangers, f, g)
