@@ -317,9 +317,11 @@ class Claim:
                 raise ValueError(f"job {job_id} is not part of this claim")
             value = values[0] if values else None
             if value is not None and "\0" in value:
-                raise ValueError(f'column "{name}" holds a NUL character, which PostgreSQL cannot')
+                raise ValueError(
+                    f'column "{name}" holds a NUL character, which PostgreSQL cannot store'
+                )
             if found.setdefault(job_id, value) != value:
-                raise ValueError(f"job {job_id} comes twice, with different values")
+                raise ValueError(f"job {job_id} appears twice, with different values")
         return found
 
     def _settle(
@@ -435,7 +437,7 @@ def _json(df: DataFrame, name: str) -> Column:
 
 def _existing(df: DataFrame, name: str) -> Column:
     if name not in df.columns:
-        raise ValueError(f'the DataFrame has no column "{name}", but {", ".join(df.columns)}')
+        raise ValueError(f'the DataFrame has no column "{name}", only {", ".join(df.columns)}')
     return F.col(name)
 
 

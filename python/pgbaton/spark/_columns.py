@@ -72,22 +72,23 @@ def fields_of(schema: StructType) -> list[Field]:
     fields = [_field(index, column.name, column.dataType) for index, column in enumerate(schema)]
     names = [field.parameter for field in fields]
     if double := [field.column for field in fields if names.count(field.parameter) > 1]:
-        raise ValueError(f'column "{double[-1]}" is there twice')
+        raise ValueError(f'column "{double[-1]}" appears twice')
     if "payloads" not in names:
-        raise ValueError(f'there is no column "payload", but {", ".join(schema.names) or "none"}')
+        others = f", only {', '.join(schema.names)}" if schema.names else ""
+        raise ValueError(f'there is no column "payload"{others}')
     return sorted(fields, key=lambda field: field.parameter)
 
 
 def _field(index: int, name: str, kind: DataType) -> Field:
     if name.lower() not in COLUMNS:
         raise ValueError(
-            f'column "{name}" is not one of a job: {", ".join(COLUMNS)}; put it into the payload, '
-            "or drop it"
+            f'column "{name}" is not a job column ({", ".join(COLUMNS)}): put it into the '
+            "payload, or drop it"
         )
     parameter, of_kind = COLUMNS[name.lower()]
     literal = of_kind(kind)
     if literal is None:
-        raise ValueError(f'column "{name}" is of {kind.simpleString()}, which is not sent as such')
+        raise ValueError(f'column "{name}" is of {kind.simpleString()} type: cast it first')
     return Field(index, name, parameter, literal)
 
 
@@ -188,7 +189,9 @@ def _has_nul(texts: pa.Array) -> bool:
 
 
 def _nul(field: Field) -> BadColumn:
-    return BadColumn(f'column "{field.column}" holds a NUL character, which PostgreSQL cannot')
+    return BadColumn(
+        f'column "{field.column}" holds a NUL character, which PostgreSQL cannot store'
+    )
 
 
 def _texts(values: pa.Array) -> str:
@@ -285,7 +288,7 @@ def _payload_kind(kind: DataType) -> Literal | None:
         render = renderer(kind)
     except ValueError as error:
         raise ValueError(
-            f'column "payload" holds a {error}, for which JSON has nothing: pass to_json(payload), '
+            f'column "payload" holds a {error}, which has no JSON form: pass to_json(payload), '
             "or another type"
         ) from None
 

@@ -74,19 +74,18 @@ def refuse_path(given: Mapping[str, str]) -> None:
     for name in ("path", "paths"):
         if name in given:
             raise ValueError(
-                f'jobs are at no path, so "{given[name]}" cannot be meant: leave it out, and say '
-                "where they are with the options dsn and queue"
+                f'a read takes no path, but got "{given[name]}": use the options dsn and queue'
             )
 
 
 def _advice(name: str, known: Mapping[str, str], use: Use) -> str:
     names = {option.name.lower(): option for option in OPTIONS if option.name.lower() not in known}
     if name in names:
-        return f"it is one of {' and '.join(names[name].uses)}"
+        return f"it applies to {' and '.join(names[name].uses)}"
     if near := get_close_matches(name, known, 1):
         return f'did you mean "{known[near[0]]}"?'
     public = [o.name for o in OPTIONS if use in o.uses]
-    return f"there are {', '.join(public)}"
+    return f"the options are {', '.join(public)}"
 
 
 def required(options: Mapping[str, str], name: str) -> str:
@@ -136,10 +135,10 @@ def names(options: Mapping[str, str], name: str) -> list[str] | None:
     try:
         found = json.loads(given) if given.startswith("[") else given.split(",")
     except ValueError:
-        raise ValueError(f'option {name} is "{given}", which is no JSON array') from None
+        raise ValueError(f'option {name} is "{given}", which is not a JSON array') from None
     found = [str(entry).strip() for entry in found]
     if not all(found):
-        raise ValueError(f'option {name} is "{given}": pass names with commas between')
+        raise ValueError(f'option {name} is "{given}": pass comma-separated names')
     return found
 
 
@@ -149,7 +148,7 @@ def numbers(options: Mapping[str, str], name: str) -> list[int] | None:
         return None if found is None else [int(entry) for entry in found]
     except ValueError:
         raise ValueError(
-            f'option {name} is "{options[name]}": pass whole numbers with commas between'
+            f'option {name} is "{options[name]}": pass comma-separated integers'
         ) from None
 
 

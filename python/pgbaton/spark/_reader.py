@@ -51,9 +51,9 @@ def wanted_schema(options: Mapping[str, str], known: dict[str, DataType]) -> Str
     if names is None:
         return schema_of(known)
     if strange := [name for name in names if name not in known]:
-        raise ValueError(f'there is no column "{strange[0]}", but {", ".join(known)}')
+        raise ValueError(f'there is no column "{strange[0]}", only {", ".join(known)}')
     if not names:
-        raise ValueError("option columns names none: leave it out for all")
+        raise ValueError("option columns is empty: omit it to read all columns")
     if double := [name for name in names if names.count(name) > 1]:
         raise ValueError(f'option columns has "{double[0]}" twice')
     return schema_of({name: known[name] for name in names})

@@ -259,7 +259,7 @@ def _column(df: DataFrame, column: ColumnOrName) -> Column:
     if isinstance(column, Column):
         return column
     if not isinstance(column, str):
-        raise ValueError(f"{column!r} is no column: pass one, or its name")
+        raise ValueError(f"{column!r} is not a column: pass a Column or its name")
     if column in df.columns:
         return _named(column)
     # Asked here, since Spark writes a page into its log about a column it cannot find.
@@ -284,4 +284,4 @@ def _or_no_such_column(df: DataFrame, analyse: Callable[[], DataFrame]) -> None:
 
 
 def _no_such_column(df: DataFrame, name: str) -> ValueError:
-    return ValueError(f'the DataFrame has no column "{name}", but {", ".join(df.columns)}')
+    return ValueError(f'the DataFrame has no column "{name}", only {", ".join(df.columns)}')

@@ -185,7 +185,7 @@ def _paused_until_ended(target: Target, run_id: str, deadline: float | None) -> 
         if deadline is not None and time.monotonic() + pause > deadline:
             reports = run_report(target.conninfo(), run_id)
             left = sum(report.waiting + report.running for report in reports)
-            raise TimeoutError(f'{left} jobs of run "{run_id}" wait or run')
+            raise TimeoutError(f'{left} jobs of run "{run_id}" are still waiting or running')
         time.sleep(pause)
         pause, has_paused = min(pause * 1.5, LONGEST_PAUSE), True
     return has_paused

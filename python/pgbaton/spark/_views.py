@@ -67,7 +67,7 @@ def check_columns(schema: StructType, known: dict[str, DataType]) -> None:
     """Raises ValueError for a column that is not there, or that has another type."""
     for field in schema.fields:
         if field.name not in known:
-            raise ValueError(f'there is no column "{field.name}", but {", ".join(known)}')
+            raise ValueError(f'there is no column "{field.name}", only {", ".join(known)}')
         if field.dataType != known[field.name]:
             wanted = known[field.name].simpleString()
             raise ValueError(

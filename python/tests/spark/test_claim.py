@@ -203,10 +203,10 @@ def test_bad_calls_change_nothing(spark: SparkSession, dsn: str, conn: Conn, job
     with claim(spark, dsn, "mail", 2) as held:
         first, second = held.open_ids
         for message, rows, schema in (
-            ('no column "id", but job', [(first,)], "job long"),
+            ('no column "id", only job', [(first,)], "job long"),
             ('"id" is null', [(None,)], "id long"),
             (f"job {second + 1000} is not part of this claim", [(second + 1000,)], "id long"),
-            (f"job {first} comes twice", [(first, "1"), (first, "2")], "id long, result string"),
+            (f"job {first} appears twice", [(first, "1"), (first, "2")], "id long, result string"),
             ("id is a column of double: pass one of bigint", [(first + 0.5,)], "id double"),
             (
                 "result is a column of int: pass one of JSON text",
@@ -218,7 +218,7 @@ def test_bad_calls_change_nothing(spark: SparkSession, dsn: str, conn: Conn, job
             with pytest.raises(ValueError, match=message):
                 held.ack(spark.createDataFrame(rows, schema))
         for message, rows, schema in (
-            ('no column "error", but id', [(first,)], "id long"),
+            ('no column "error", only id', [(first,)], "id long"),
             ('"error" is null or empty', [(first, None)], "id long, error string"),
         ):
             with pytest.raises(ValueError, match=message):

@@ -196,10 +196,10 @@ def test_a_named_run_is_enqueued_once(
 @pytest.mark.parametrize(
     ("message", "select", "options"),
     [
-        ('there is no column "payload", but priority', "1 as priority", {}),
-        ('column "colour" is not one of a job', "'1' as payload, 'red' as colour", {}),
+        ('there is no column "payload", only priority', "1 as priority", {}),
+        ('column "colour" is not a job column', "'1' as payload, 'red' as colour", {}),
         (
-            'column "Payload" is there twice|COLUMN_ALREADY_EXISTS',
+            'column "Payload" appears twice|COLUMN_ALREADY_EXISTS',
             "'1' as payload, '2' as Payload",
             {},
         ),

@@ -193,8 +193,8 @@ def test_what_is_wrong_with_a_call_is_said_before_anything_is_written(
     steps: DataFrame, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     for message, arguments in (
-        ('has no column "aircraft", but k, step', {"key": "aircraft"}),
-        ('has no column "x", but k, step', {"key": F.upper(F.col("x"))}),
+        ('has no column "aircraft", only k, step', {"key": "aircraft"}),
+        ('has no column "x", only k, step', {"key": F.upper(F.col("x"))}),
         ('has no column "x"', {"key": "k", "order_by": ["step", "x"]}),
         ('has no column "x"', {"payload": ["step", "x"]}),
         ('has no column "x"', {"payload": "x"}),
@@ -209,7 +209,7 @@ def test_what_is_wrong_with_a_call_is_said_before_anything_is_written(
         ('method is "copy"', {"method": "copy"}),
         ("partitions is 2.5", {"partitions": 2.5}),
         ("priority is 2147483648, which is out of range", {"priority": 2**31}),
-        ("7 is no column", {"key": 7}),
+        ("7 is not a column", {"key": 7}),
         ("key is an empty list", {"key": []}),
     ):
         with pytest.raises(ValueError, match=message):

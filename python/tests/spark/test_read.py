@@ -239,28 +239,28 @@ def test_bad_options_are_named(spark: SparkSession, dsn: str, queues: None) -> N
         ("option partitions is 0", {"dsn": dsn, "partitions": "0"}),
         ('no option "quue" for read: did you mean "queue"', {"dsn": dsn, "quue": "mail"}),
         (
-            'no option "zzz" for read: there are dsn, password, dsn_read, queue',
+            'no option "zzz" for read: the options are dsn, password, dsn_read, queue',
             {"dsn": dsn, "zzz": "1"},
         ),
-        ('"startingoffsets" for read: it is one of readStream', {"startingOffsets": "latest"}),
+        ('"startingoffsets" for read: it applies to readStream', {"startingOffsets": "latest"}),
         ('"micro_batch" for read: there are', {"micro_batch": "true"}),
         ("option since is", {"dsn": dsn, "since": "yesterday"}),
         ("option ids is", {"dsn": dsn, "ids": "1,x"}),
         ("option state is", {"dsn": dsn, "state": "failed,"}),
-        ('option ids is "\\[1", which is no JSON array', {"dsn": dsn, "ids": "[1"}),
+        ('option ids is "\\[1", which is not a JSON array', {"dsn": dsn, "ids": "[1"}),
         ("either the option columns or a schema", {"dsn": dsn, "columns": "id"}),
     ):
         with pytest.raises(ValueError, match=message):
             JobReader(options, finished)
     register(spark)
     for given in ("/data/jobs", ["a", "b"]):
-        with pytest.raises(Exception, match="jobs are at no path"):
+        with pytest.raises(Exception, match="a read takes no path"):
             spark.read.format("pgbaton").option("dsn", dsn).load(given)
-    with pytest.raises(Exception, match='there is no column "nope", but id, queue'):
+    with pytest.raises(Exception, match='there is no column "nope", only id, queue'):
         read(spark, dsn, columns="id,nope")
     for columns, message in (
         (["id", "id"], 'option columns has "id" twice'),
-        ([], "option columns names none"),
+        ([], "option columns is empty"),
     ):
         with pytest.raises(ValueError, match=message):
             read_history(spark, dsn, "mail", columns=columns)

@@ -45,7 +45,7 @@ def test_a_report_and_outcomes_of_a_run(
     [report] = run_report(dsn, done.run_id)
     assert (report.queue, report.enqueued, report.waiting) == ("mail", 200, 200)
     assert (report.p95, report.errors) == (None, [])
-    with pytest.raises(TimeoutError, match='200 jobs of run "night" wait or run'):
+    with pytest.raises(TimeoutError, match='200 jobs of run "night" are still waiting or running'):
         wait(spark, dsn, "night", timeout=timedelta(0))
     assert outcomes(spark, dsn, "night").where("state = 'pending'").count() == 200
     work_off(conn, "mail")

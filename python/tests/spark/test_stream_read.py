@@ -204,7 +204,7 @@ def test_bad_options_are_named(dsn: str, spark: SparkSession) -> None:
         ("partitions is 0", {"dsn": dsn, "partitions": "0"}),
         ("option maxJobsPerTrigger is 0", {"dsn": dsn, "maxJobsPerTrigger": "0"}),
         (
-            'there is no option "jobs" for readStream: it is one of read',
+            'there is no option "jobs" for readStream: it applies to read',
             {"dsn": dsn, "jobs": "all"},
         ),
     ):
