@@ -145,17 +145,18 @@ class Matrix:
             assert self.judge(g[0], error) != "40001", f"{g[0]} in READ COMMITTED: {error}"
 
     def claim_nothing_paused(self, queue: str) -> None:
-        self.db.begin()
+        # Not in `db`: a rollback discards psycopg's prepared statements, and the rules plan slowly.
+        self.b.begin()
         try:
-            claimed = self.db.rows(
+            claimed = self.b.rows(
                 "select singleton_key from pgbaton.claim_job_batch('p', null, batch_size => 100)"
             )
-            paused = self.db.rows("select singleton_key from pgbaton.paused_key")
+            paused = self.b.rows("select singleton_key from pgbaton.paused_key")
             assert not set(claimed) & set(paused), f"of {paused} were claimed {claimed}"
-            if self.db.rows("select from pgbaton.queue where name = %s and is_paused", queue):
+            if self.b.rows("select from pgbaton.queue where name = %s and is_paused", queue):
                 assert {key for (key,) in claimed} <= {None}, f"of a paused queue: {claimed}"
         finally:
-            self.db.rollback()
+            self.b.rollback()
 
     def check(self, f: str, g: str, mode: str, policy: str, scene: dict[str, Any]) -> None:
         assert_sound(self.db.conn)
