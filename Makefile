@@ -136,7 +136,7 @@ db: $(VENV)/.embedded ## start the embedded database with this build in it, prin
 bench: $(VENV)/.bench ## measure, one JSON line per workload
 	$(PY) bench/run.py
 
-bench-peers: $(VENV)/.bench build/peers ## measure beside other queues, print tables (about 30 minutes)
+bench-peers: $(VENV)/.bench build/peers ## measure beside other queues, print tables (an hour or more)
 	$(PY) bench/peers.py $(BENCH_ARGS)
 
 bench-spark: $(VENV)/.demo ## measure what Spark writes and reads beside plain JDBC, print a table

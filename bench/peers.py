@@ -425,24 +425,23 @@ WORKLOADS: dict[str, Callable[[Session], None]] = {
 # Start
 
 
-def summary(session: Session, version: str, minutes: float) -> str:
+def machine(version: str) -> str:
     return (
-        f"{time.strftime('%d %B %Y')}, {os.cpu_count()} cores ({platform.machine()}), PostgreSQL"
-        f" {version} ({', '.join(f'{name} {value}' for name, value in SETTINGS.items())}), psycopg"
-        f" {psycopg.__version__}; {session.runs} runs, scale {session.scale:g},"
-        f" {minutes:.0f} minutes. Medians, in brackets the least and the most."
-        f" A snapshot was held for {session.held:g} s beside pgbaton, {session.held_peers:g} s"
-        " beside the others."
+        f"{os.cpu_count()} cores ({platform.machine()}), PostgreSQL {version}"
+        f" ({', '.join(f'{name} {value}' for name, value in SETTINGS.items())}), psycopg"
+        f" {psycopg.__version__}. Medians, with the minimum and maximum in brackets."
     )
 
 
-def addition(session: Session, names: Sequence[str], minutes: float) -> str:
-    """The same of workloads that were measured after the others."""
+def summary(session: Session, names: Sequence[str], minutes: float) -> str:
+    """One invocation's workloads, and the settings that affect them."""
+    facts = [f"{session.runs} runs", f"scale {session.scale:g}"]
+    if {"steady", "held_snapshot"} & set(names):
+        facts.append(f"{session.rate} jobs per second")
+    if "held_snapshot" in names:
+        facts.append(f"snapshots held for {session.held:g} s ({session.held_peers:g} s for peers)")
     return (
-        f"Measured by themselves on {time.strftime('%d %B %Y')}: {', '.join(names)}; runs:"
-        f" {session.runs}, scale {session.scale:g}, {session.rate} jobs a second where the load is"
-        f" steady, snapshots held for {session.held:g} and {session.held_peers:g} s,"
-        f" {minutes:.0f} minutes."
+        f"{time.strftime('%d %B %Y')}, {', '.join(names)}: {', '.join(facts)}, {minutes:.0f} min."
     )
 
 
@@ -559,13 +558,14 @@ def measured(options: argparse.Namespace, before: dict[str, Any]) -> dict[str, A
             print(f"{name}: {time.monotonic() - started:.0f} s", file=sys.stderr, flush=True)
     minutes = (time.monotonic() - begun) / 60
     results = session.results
-    summaries = [summary(session, str(bindir.version), minutes)]
+    summaries = before.get("summaries", [machine(str(bindir.version))])
+    described = {row[0]: row for row in before.get("queues", [])}
+    described |= {q.name: [q.name, q.version, q.settings] for q in queues + variants}
     if before:
         results.keep(Results.of(before))
-        summaries = [*before["summaries"], addition(session, options.only, minutes)]
     return {
-        "summaries": summaries,
-        "queues": [[queue.name, queue.version, queue.settings] for queue in queues + variants],
+        "summaries": [*summaries, summary(session, options.only, minutes)],
+        "queues": list(described.values()),
         "ratios": ratios_of(results, QUEUES),
         "failures": results.failures,
         "runs": [
