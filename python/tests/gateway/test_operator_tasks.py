@@ -112,7 +112,7 @@ def retry_all(scene: Scene) -> None:
 
 def skip_blocker(scene: Scene) -> None:
     scene.nav("Blocked keys")
-    scene.click("Skip", "#blocked")
+    scene.click("Skip job", "#blocked")
     scene.yes("Skip")
     scene.says("was skipped")
 
