@@ -18,9 +18,14 @@ begin
     -- id. So all up to the two that were read above were drawn by transactions older than the id that this transaction
     -- gets only now.
     insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
-    values
-    ('horizon', 0, v_position, pg_current_xact_id(), at),
-    ('release_horizon', 0, v_release, pg_current_xact_id(), at);
+    select n.kind, 0, n.value, pg_current_xact_id(), at
+    from (values ('horizon', v_position), ('release_horizon', v_release)) as n (kind, value)
+    -- An equal, older note says as much. Dropped duplicates would lie on top of it, where every claim reads.
+    where not exists (
+        select from pgbaton.watermark as w
+        where w.kind = n.kind and w.lane_id = 0 and w.value = n.value and w.below_xid <= pg_current_xact_id()
+        offset 0
+    );
 end;
 $$;
 comment on function pgbaton._note_horizon(bigint, boolean, bigint, timestamptz) is

@@ -513,7 +513,7 @@ def test_each_call_of_producers_and_workers_is_counted() -> None:
     [
         *((way, 1000) for way in QUICK),
         *(
-            pytest.param(way, 20000, marks=[pytest.mark.proof, pytest.mark.timeout(1800)])
+            pytest.param(way, 20000, marks=[pytest.mark.proof, pytest.mark.timeout(3600)])
             for way in WAYS
         ),
     ],

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import pytest
+from cost import counted
 from invariants import UNREACHABLE
 from sessions import Clock, Session
 
@@ -306,3 +307,29 @@ def test_what_is_left_of_a_span_is_found_at_once(
     left = [job for job in jobs if job not in ids]
     assert list(db.claim("q", len(left))) == left
     sound()
+
+
+def test_dropped_watermarks_are_not_read_under_an_old_snapshot(
+    db: Session, clock: Clock, open_session: Open
+) -> None:
+    """The bound of release rows stands still here, while that of positions moves."""
+
+    def read_after(jobs: int) -> int:
+        for _ in range(jobs):
+            db.enqueue("q")
+            clock.advance("1 second")
+            assert db.complete(db.claim("q", 1)) == ["ok"]
+        clock.advance("10 minutes")
+        db.rows("select pgbaton.run_maintenance()")
+        clock.advance("1 second")
+        db.begin()
+        before = counted(db)["watermark_value_idx"][2]
+        assert not db.claim("q", 1)
+        after = counted(db)["watermark_value_idx"][2]
+        db.commit()
+        return after - before
+
+    open_session().begin_with_snapshot("repeatable read")
+    early = read_after(10)
+    # More than one B-tree posting list holds: the first row of a list is found at once.
+    assert read_after(600) <= early + 10
