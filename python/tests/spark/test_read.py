@@ -243,7 +243,7 @@ def test_bad_options_are_named(spark: SparkSession, dsn: str, queues: None) -> N
             {"dsn": dsn, "zzz": "1"},
         ),
         ('"startingoffsets" for read: it applies to readStream', {"startingOffsets": "latest"}),
-        ('"micro_batch" for read: there are', {"micro_batch": "true"}),
+        ('"micro_batch" for read: the options are', {"micro_batch": "true"}),
         ("option since is", {"dsn": dsn, "since": "yesterday"}),
         ("option ids is", {"dsn": dsn, "ids": "1,x"}),
         ("option state is", {"dsn": dsn, "state": "failed,"}),
