@@ -5,6 +5,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 bare=${1:-$(mktemp -d /tmp/pgbaton-bare-XXXXXX)}
+# It becomes the root directory, which the user postgres must be able to enter.
+mkdir -p "$bare" && chmod 755 "$bare"
 [ -e "$bare/bin/sh" ] || debootstrap --variant=minbase bookworm "$bare" http://deb.debian.org/debian >/dev/null
 echo "bare Debian 12 in $bare"
 mountpoint -q "$bare/proc" || mount -t proc proc "$bare/proc"
