@@ -365,7 +365,7 @@ FAULTS = [
                 "pgbaton._queued_job(queue, singleton_key) = v_queued_id then return '{}';",
             ),
         ),
-        "machine",
+        "an_exclusive_job_that_runs_is_not_replaced",
     ),
     Fault(
         "the policy of a queue is not looked at",

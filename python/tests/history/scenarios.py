@@ -124,6 +124,19 @@ def a_replaced_job_leaves_its_place(open_session: Open) -> None:
     assert list(db.claim("q")) == [replaced]
 
 
+def an_exclusive_job_that_runs_is_not_replaced(open_session: Open) -> None:
+    db = open_session()
+    db.rows("select pgbaton.create_queue('q', policy => 'exclusive')")
+    db.enqueue("q", "k")
+    running = db.claim("q")
+    replace: LiteralString = (
+        "select pgbaton.enqueue_job('q', singleton_key => 'k', on_duplicate => 'replace')"
+    )
+    assert db.refusal(replace) == "PB006"
+    assert db.complete(running) == ["ok"]
+    assert db.claim("q") == {}
+
+
 def of_an_id_one_job_is_left(open_session: Open) -> None:
     db, gate, one, two = (open_session() for _ in range(4))
     db.rows("select pgbaton.create_queue('q')")
