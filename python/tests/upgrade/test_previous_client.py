@@ -24,16 +24,16 @@ SCENARIOS = [
 ]
 
 
-@pytest.fixture(scope="module")
-def package(tmp_path_factory):
-    return frozen.unpack("0.1.0", tmp_path_factory.mktemp("previous"))
-
-
 @pytest.mark.parametrize(
-    ("version", "scenario"), [("0.1.0", "calls"), *(("0.2.0.dev0", name) for name in SCENARIOS)]
+    ("version", "scenario"),
+    [
+        *((release, "calls") for release in frozen.EARLIER),
+        *((frozen.MAIN_AFTER_RELEASE, name) for name in SCENARIOS),
+    ],
 )
-def test_a_program_of_an_earlier_version_works(version, scenario, package, dsn, conn):
+def test_a_program_of_an_earlier_version_works(version, scenario, tmp_path, dsn, conn):
     # Commit 2074259 has the client and worker of 0.1.0 under the version 0.2.0.dev0.
+    package = frozen.unpack("0.1.0" if version == frozen.MAIN_AFTER_RELEASE else version, tmp_path)
     (package / "_sql/sql/pgbaton.control").write_text(f"default_version = '{version}'\n")
     done = subprocess.run(
         [sys.executable, PROGRAM, scenario, dsn],
