@@ -105,7 +105,7 @@ test-spark-oldest: $(VENV)/.dev $(VENV)/.demo $(VENV)/pyspark-$(firstword $(OLDE
 test-spark-versions: $(VENV)/.dev $(VENV)/.demo $(OLDER_PYSPARKS:%=$(VENV)/pyspark-%) ## the same, with executor kills, on four versions
 	$(foreach version,$(OLDER_PYSPARKS) installed,$(call on_pyspark,$(version),$(EXECUTOR_KILLS)) &&) true
 
-proof: ## run every test but Spark's, and coverage, and sum it up (about three hours)
+proof: ## run every test but Spark's, and coverage, and sum it up (two to three hours on two cores)
 	@$(call timed,proof,$(MAKE) --no-print-directory profiler test-sql prove coverage test-majors \
 		SAMPLE= && $(PY) python/tests/proof.py)
 
