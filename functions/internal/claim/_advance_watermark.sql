@@ -11,7 +11,6 @@ declare
     v_event_watermark constant bigint := pgbaton._event_watermark();
     v_now constant timestamptz := pgbaton._now();
     v_horizon pgbaton.watermark;
-    v_is_proven boolean;
     v_bound record;
 begin
     select w.* into v_horizon
@@ -19,8 +18,6 @@ begin
     if not found or v_horizon.value < start + step then
         return;
     end if;
-
-    v_is_proven := v_horizon.below_xid <= pg_snapshot_xmin(pg_current_snapshot());
 
     -- The first span is read without skip locked. An uncommitted claim may roll back, so its jobs must not be passed.
     -- Spans and rewinds are read in one snapshot. With two, a released job and its rewind could commit in between, and
@@ -72,13 +69,11 @@ begin
             where n.id = _advance_watermark.lane_id and not n.has_watermark
             for update skip locked
         ));
-        -- An unproven watermark must be checked by a sweep that can see it. Its below_xid is therefore at least the id
-        -- of this transaction, so that no sweep that ran before the commit counts as that check.
+        -- At least this transaction's id, so that only a sweep that sees the watermark can prove it. A proven horizon
+        -- is not enough: start may already hide a job.
         insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
         values (
-            'lane', _advance_watermark.lane_id, v_bound.value,
-            -- The id of this transaction may be lower than that of the horizon.
-            case when v_is_proven then v_horizon.below_xid else greatest(v_horizon.below_xid, pg_current_xact_id()) end,
+            'lane', _advance_watermark.lane_id, v_bound.value, greatest(v_horizon.below_xid, pg_current_xact_id()),
             pgbaton._now()
         );
     end if;

@@ -61,6 +61,7 @@ begin
         when 'sweep' then
             return pgbaton._sweep(not pgbaton._was_maintained(date_bin('10 minutes', at, 'epoch'), at));
         when 'times ahead' then perform pgbaton._drop_future_watermarks(at);
+        when 'late events' then perform pgbaton._renumber_events(subject::xid8);
         when 'rewinds' then perform pgbaton._renumber_rewinds(subject::xid8);
         when 'lanes' then return jsonb_build_object('lanes_rewound', pgbaton._recheck_watermarks(subject::xid8));
         when 'watermarks' then perform pgbaton._drop_watermarks(at, pg_snapshot_xmin(pg_current_snapshot()));

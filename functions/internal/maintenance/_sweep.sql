@@ -1,7 +1,7 @@
 -- Finds the work that claims may have missed because it was committed behind their watermarks. A watermark is proven,
--- and not checked again, once a sweep has run after all transactions older than it had finished. The sweep is bounded
--- and skips locked rows, so it can run in a claim or wait_for_jobs, and in several sessions at once. A failed task
--- affects neither the others nor the caller.
+-- and not checked again, once a sweep that ran after all older transactions had finished has left no work behind it.
+-- The sweep is bounded and skips locked rows, so it can run in a claim or wait_for_jobs, and in several sessions at
+-- once. A failed task affects neither the others nor the caller.
 -- is_full: also checks behind proven watermarks, retries deferred events and drops superseded watermarks.
 -- run_maintenance asks for this every ten minutes.
 create or replace function pgbaton._sweep(is_full boolean default false)
@@ -35,6 +35,8 @@ begin
         'released keys', v_now, first_event_id => pgbaton._event_watermark(v_proven), with_deferred => is_full
     );
     v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
+    v_result := v_result || pgbaton._try_step('late events', v_now, v_proven::text);
+    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
     v_result := v_result || pgbaton._try_step('rewinds', v_now, v_proven::text);
     v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
     v_result := v_result || pgbaton._run_claim_task(
@@ -54,13 +56,9 @@ begin
     insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
     values (
         'sweep', 0, pgbaton._micros(v_now),
-        -- After a failure or a full batch, work may be left: prove nothing, so that the next sweep starts over.
-        case
-            when v_failed = '{}' and coalesce((v_result ->> 'made_due')::bigint, 0) < v_max_due
-                and coalesce((v_result ->> 'recovered')::bigint, 0) < v_max_leases
-                then v_xmin
-            else xid8 '0'
-        end, v_now
+        -- If work may be left, prove nothing new, so that the next sweep looks there again.
+        case when v_failed <> '{}' then xid8 '0' when pgbaton._has_hidden_work(v_proven) then v_proven else v_xmin end,
+        v_now
     );
     return v_result || jsonb_build_object('failed', v_failed);
 end;

@@ -17,15 +17,10 @@ begin
         (select r.id from pgbaton.rewind as r where r.id >= released_from order by r.id limit 1)
     );
     if v_from >= released_from + 16 then
-        -- An unproven watermark gets at least this transaction's id, so that only a sweep that sees it can prove it.
+        -- At least this transaction's id, so that only a sweep that sees the watermark can prove it. A proven horizon
+        -- is not enough: released_from may already hide a row.
         insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
-        values (
-            'released', 0, v_from,
-            case
-                when v_horizon.below_xid <= v_xmin then v_horizon.below_xid
-                else greatest(v_horizon.below_xid, pg_current_xact_id())
-            end, at
-        );
+        values ('released', 0, v_from, greatest(v_horizon.below_xid, pg_current_xact_id()), at);
     end if;
 end;
 $$;
