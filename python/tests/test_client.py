@@ -326,13 +326,13 @@ def test_an_earlier_series_is_refused_in_one_sentence(own_dsn: str) -> None:
 
 
 def series(difference: int) -> str:
-    """The minor version of this package, or one before or after it."""
+    """The minor version of this package, or a later one."""
     major, minor, *_ = installer.version().split(".")
     return f"{major}.{int(minor) + difference}"
 
 
 @pytest.mark.parametrize(
-    "theirs", [f"{series(0)}.99", f"{series(1)}.0", f"{series(2)}.0.dev0", "9.0.0"]
+    "theirs", ["0.2.0.dev0", f"{series(0)}.99", f"{series(1)}.0", f"{series(2)}.0.dev0", "9.0.0"]
 )
 def test_every_later_version_is_fine(own_dsn: str, theirs: str) -> None:
     execute(
@@ -344,13 +344,13 @@ def test_every_later_version_is_fine(own_dsn: str, theirs: str) -> None:
         assert client.list_queues() == []
 
 
-def test_the_series_before_is_refused(own_dsn: str) -> None:
+def test_a_database_before_0_2_is_refused(own_dsn: str) -> None:
     execute(
         own_dsn,
         "create or replace function pgbaton.version() returns text language sql"
-        f" as $$ select '{series(-1)}.0' $$",
+        " as $$ select '0.1.0' $$",
     )
-    with Client(own_dsn) as client, pytest.raises(IncompatibleServer):
+    with Client(own_dsn) as client, pytest.raises(IncompatibleServer, match="pgbaton upgrade"):
         client.list_queues()
 
 

@@ -30,6 +30,9 @@ from pgbaton.models import UnreadableJson
 Rows = list[tuple[Any, ...]]
 Required = Mapping[str, Argument]
 
+OLDEST_SUPPORTED = "0.2.0"
+"""Clients accept this database, its development builds and all later ones, which only add."""
+
 CHECKED: WeakSet[object] = WeakSet()
 """Driver connections whose server version was checked, so that a new client need not ask again."""
 
@@ -129,10 +132,10 @@ def statement(function: str, parameters: tuple[str, ...]) -> bytes:
 
 def check_version(theirs: str) -> None:
     """Raises IncompatibleServer unless this package works with that version of pgbaton."""
-    ours = install.version()
-    if not _works_with(ours, theirs):
+    if number(theirs) < number(OLDEST_SUPPORTED):
         raise IncompatibleServer(
-            f"the database has pgbaton {theirs}, which this package, {ours}, does not work with"
+            f"the database has pgbaton {theirs}, which this package, {install.version()},"
+            " does not work with: run `pgbaton upgrade` first"
         )
 
 
@@ -143,8 +146,3 @@ def require_version(theirs: str, oldest: str) -> None:
             f"the database has pgbaton {theirs}, and this client needs {oldest} or later:"
             " run `pgbaton upgrade` first"
         )
-
-
-def _works_with(ours: str, theirs: str) -> bool:
-    """The database is upgraded before its clients, and later versions only add."""
-    return number(theirs)[:2] >= number(ours)[:2]

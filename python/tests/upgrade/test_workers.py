@@ -30,7 +30,6 @@ def test_a_worker_asks_for_the_upgrade_that_it_needs(route):
 @routes(*TO_NEXT)
 def test_jobs_claimed_ahead_stay_in_order_during_an_upgrade(route, monkeypatch):
     monkeypatch.setattr("pgbaton._runtime.pace.HORIZON", 10.0)
-    monkeypatch.setattr("pgbaton.install.version", lambda: route.old)
     dsn, keys = route.install(route.old, "ahead"), 300
     worker, client, is_over = Worker(dsn), Client(dsn), threading.Event()
     written, ahead, total = [], [], 0

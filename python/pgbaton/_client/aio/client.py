@@ -70,8 +70,7 @@ class AsyncClient(
     With a DSN or a connection, several tasks may share a client and take turns, since one
     connection does one thing at a time; with a pool they work in parallel.
 
-    The first call raises IncompatibleServer when the database has an earlier minor version of
-    pgbaton than this package.
+    The first call raises IncompatibleServer when the database has a pgbaton older than 0.2.
     """
 
     def __init__(
