@@ -387,8 +387,9 @@ class Operator:
         query = "select id, queue from pgbaton.list_dead_jobs(max_rows => 20)"
         for job, queue in self.caller.call("list_dead_jobs", query, None):
             name = self.dice.choice(["retry_job", "retry_job", "skip_job", "delete_job"])
+            args = {"queue": queue, "job": job}
             with suppress(Refused):
-                self.caller.call(name, f"select pgbaton.{name}(%s, %s)", [queue, job], {"job": job})
+                self.caller.call(name, f"select pgbaton.{name}(%s, %s)", [queue, job], args)
 
     def cancel(self) -> None:
         query = "select id from pgbaton.live_jobs order by random() limit 3"
