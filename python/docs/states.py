@@ -32,7 +32,7 @@ MEANINGS = {
     "due": ("retry", "Claimable again after a failure or a release."),
     "unknown_retry": (
         "unknown_retry",
-        "Its lease expired. The last worker can still finish it until it is claimed again.",
+        "Its lease expired or was revoked. After an expiry, the last worker may still finish it.",
     ),
     "cancelling": (
         "cancelling",
