@@ -123,7 +123,8 @@ def select(files: dict[str, list[str]], entries: list[str]) -> list[str]:
 def run_pgtap(tree: Path, files: list[str], flags: list[str]) -> bool:
     # The runner installs the SQL of the tree that holds it.
     copy(ROOT, tree, RUNNER)
-    command = [sys.executable, "pgtap/run.py", *files, *flags]
+    # One file at a time: run_maintenance.pg depends on the server's oldest open transaction.
+    command = [sys.executable, "pgtap/run.py", "-j1", *files, *flags]
     command += ["--bindir", str(default_bindir().path), "--output", str(tree.parent)]
     return subprocess.run(command, cwd=tree, check=False).returncode == 0
 
