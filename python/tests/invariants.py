@@ -75,6 +75,8 @@ RULES: dict[str, LiteralString] = {
         end
         -- Cancelled while it was reserved in a key batch.
         and not (s.state = 'cancelling' and s.lease_token >= pgbaton._first_key_batch_token())
+        -- Dead letters from before the queue began to block do not take their keys back.
+        and not (s.state = 'failed' and s.held_key is null and q.is_reordered)
         -- The next claim has those that failed let go of their keys.
         and not (s.state = 'failed' and exists (
             select from pgbaton.baton_release as r
