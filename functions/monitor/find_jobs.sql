@@ -12,7 +12,7 @@
 -- One call examines at most about 10,000 ranges of jobs, or about 4,000 jobs when each must be read (for error, cause,
 -- payload, text, holds_key or enqueue time), and returns what it has found so far. A search for a key uses an index.
 -- With created_after, created_before or ended_before, a call also reads each live span. Ordering by time reads one job
--- in 32 among the next 12,288 ids, or the next 250,000 if an earlier version stored them.
+-- in 32 among the next 12,288 ids, or up to 250,000 in an upgraded database.
 -- next_after: pass it as after to continue; null when there are no more. A job id as after continues beyond that id, in
 -- the order of ids.
 -- Raises PB001, 22007 or 22023.

@@ -1,7 +1,7 @@
 -- Runs maintenance. Call it once a minute; it is cheap when there is nothing to do. It runs schedules, deletes unused
 -- lanes and finished jobs past retention, makes due jobs claimable, recovers expired leases, passes on keys, repairs
 -- state left by a crash, expires dead letters, logs long blocks, forgets workers that have been silent for a day, and
--- removes the daily partitions of earlier versions. Returns what it did (partitions_added is always 0); a
+-- removes daily partitions, if there are any. Returns what it did (partitions_added is always 0); a
 -- queue-restricted role sees only which steps failed.
 --
 -- It does nothing while another session is running it, while sequences are behind, or on a logical subscriber. With
