@@ -63,7 +63,13 @@ class Session:
         self._started: futures.Future | None = None
 
     def blockers(self) -> list[int]:
-        return self._observer.execute("select pg_blocking_pids(%s)", [self.pid]).fetchone()[0]
+        """Omits autovacuum: its table locks can stop a call before the lock under test."""
+        rows = self._observer.execute(
+            "select unnest(pg_blocking_pids(%s))"
+            " except select pid from pg_stat_activity where backend_type = 'autovacuum worker'",
+            [self.pid],
+        )
+        return [pid for (pid,) in rows]
 
     def rows(self, query: LiteralString, *args: Any, **named: Any) -> list[tuple[Any, ...]]:
         cursor = self.conn.execute(query, named or args)

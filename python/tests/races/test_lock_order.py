@@ -462,8 +462,8 @@ def test_replacing_many_jobs_and_cancelling_them(
     cancel = ("select cancelled_job_ids from pgbaton.cancel_jobs(job_ids => %s)", ids)
     order = (replace, cancel) if is_replacing_first else (cancel, replace)
     calls = [
-        session.start(*call).until_blocked()
-        for session, call in zip((first, second), order, strict=True)
+        first.start(*order[0]).until_blocked(gate),
+        second.start(*order[1]).until_blocked(first),
     ]
     gate.rollback()
     assert [call.refusal() for call in calls] == [None, None]
