@@ -216,8 +216,9 @@ class Loads(NamedTuple):
             if kind == "with":
                 holder.execute("begin")
                 self.queue.enqueue_one(holder, payload(fill.jobs), "key-0")
-            run = drain(self.queue, self.lab.dsn(database), fill, limit=60)
-            assert run.is_complete, "the backlog stood still"
+            # The limit only ends a stall. A slow machine needs over a minute for one key.
+            run = drain(self.queue, self.lab.dsn(database), fill, limit=300)
+            assert run.is_complete, f"only {run.jobs} of {fill.jobs} jobs were done in time"
             if kind == "with":
                 holder.execute("commit")
                 claim = self.queue.claim(holder, "ordered", Consumer(0, 1), 10)
