@@ -24,10 +24,20 @@ SCENARIOS = [
 ]
 
 
+def run_program(package, scenario, dsn):
+    return subprocess.run(
+        [sys.executable, PROGRAM, scenario, dsn],
+        env=os.environ | {"PYTHONPATH": str(package.parent)},
+        capture_output=True,
+        text=True,
+        timeout=100,
+    )
+
+
 @pytest.mark.parametrize(
     ("version", "scenario"),
     [
-        *((release, "calls") for release in frozen.EARLIER),
+        *((release, "calls") for release in frozen.EARLIER if release != "0.1.0"),
         *((frozen.MAIN_AFTER_RELEASE, name) for name in SCENARIOS),
         *(("0.2.0", name) for name in SCENARIOS[2:]),
     ],
@@ -36,13 +46,17 @@ def test_a_program_of_an_earlier_version_works(version, scenario, tmp_path, dsn,
     # Commit 2074259 has the client and worker of 0.1.0 under the version 0.2.0.dev0.
     package = frozen.unpack("0.1.0" if version == frozen.MAIN_AFTER_RELEASE else version, tmp_path)
     (package / "_sql/sql/pgbaton.control").write_text(f"default_version = '{version}'\n")
-    done = subprocess.run(
-        [sys.executable, PROGRAM, scenario, dsn],
-        env=os.environ | {"PYTHONPATH": str(package.parent)},
-        capture_output=True,
-        text=True,
-        timeout=100,
-    )
+    done = run_program(package, scenario, dsn)
     assert done.returncode == 0, done.stderr
     assert done.stdout == f"{version} {package / '__init__.py'}\n"
+    assert_sound(conn)
+
+
+def test_a_program_of_0_1_needs_only_the_new_package(tmp_path, dsn, conn):
+    """The package 0.1.0 accepts databases up to 0.2, whatever they contain."""
+    refused = run_program(frozen.unpack("0.1.0", tmp_path), "calls", dsn)
+    assert "which this package, 0.1.0, does not work with" in refused.stderr
+
+    done = run_program(frozen.CHECKOUT / "python" / "pgbaton", "calls", dsn)
+    assert done.returncode == 0, done.stderr
     assert_sound(conn)
