@@ -103,7 +103,7 @@ class Driver:
         return [
             process
             for process in psutil.Process(self.pid).children(recursive=True)
-            if _is_executor(process)
+            if is_executor(process)
         ]
 
     def delete_shuffle_files(self) -> int:
@@ -160,7 +160,7 @@ def _stop() -> None:
     _held.close()
 
 
-def _is_executor(process: psutil.Process) -> bool:
+def is_executor(process: psutil.Process) -> bool:
     with suppress(psutil.NoSuchProcess):
         return "org.apache.spark.executor.CoarseGrainedExecutorBackend" in process.cmdline()
     return False
@@ -174,7 +174,8 @@ def _has_port(process: psutil.Process, port: int) -> bool:
 
 def kill(family: list[psutil.Process]) -> None:
     for process in family:
-        process.kill()
+        with suppress(psutil.NoSuchProcess):  # it may have ended with its parent
+            process.kill()
     psutil.wait_procs(family, SECONDS)
 
 

@@ -7,7 +7,7 @@ from datetime import timedelta
 import drivers
 import psutil
 import pytest
-from drivers import driver, kill, standalone_cluster, until
+from drivers import driver, is_executor, kill, standalone_cluster, until
 from test_speculation import SETTINGS
 
 from pgbaton import Client
@@ -49,11 +49,7 @@ def test_every_key_arrives_in_order_although_an_executor_is_killed(dsn, client, 
     ):
         work = program.start(deliver, dsn, log)
         until(lambda: len(busy_workers(client)) == 2, work)
-        executor = next(
-            child
-            for child in psutil.Process().children(recursive=True)
-            if "CoarseGrainedExecutorBackend" in " ".join(child.cmdline())
-        )
+        executor = next(filter(is_executor, psutil.Process().children(recursive=True)))
         kill([executor, *executor.children(recursive=True)])
         done = work.result()
         ends = program.events("SparkListenerTaskEnd")
