@@ -37,9 +37,10 @@ def run_program(package, scenario, dsn):
 @pytest.mark.parametrize(
     ("version", "scenario"),
     [
-        *((release, "calls") for release in frozen.EARLIER if release != "0.1.0"),
-        *((frozen.MAIN_AFTER_RELEASE, name) for name in SCENARIOS),
-        *(("0.2.0", name) for name in SCENARIOS[2:]),
+        (version, scenario)
+        for version in (frozen.MAIN_AFTER_RELEASE, *frozen.EARLIER)
+        for scenario in SCENARIOS
+        if version != "0.1.0"  # refuses this schema; see the next test
     ],
 )
 def test_a_program_of_an_earlier_version_works(version, scenario, tmp_path, dsn, conn):
