@@ -21,36 +21,36 @@ from unchanged import unchanged
 from pgbaton.embedded import default_bindir
 
 ROOT = Path(__file__).resolve().parents[2]
-BASELINE = "866e7a2ea12f779506449dbbe5c00bc34f578e09"
+BASELINE = "7f729239144ec102dbfc0d81ef505023f2926be3"
 EXCEPTIONS = Path(__file__).with_name("behaviour_exceptions.txt")
-FROM_BASELINE = ("README.md", "docs", "examples", "pgtap", "pyproject.toml", "python/tests")
+FROM_BASELINE = (".ci", "README.md", "docs", "examples", "pgtap", "pyproject.toml", "python/tests")
 PRODUCT = ("functions", "migrations", "sql", "python/pgbaton", "python/pytest_pgbaton.py")
-# These make databases, read internal tables or replace the clock, so they must match the current
-# schema.
+# The current helpers and harness replace the baseline's, so editing them makes no test run twice.
+# The helpers know internal tables, functions or modules, which must match the current code.
 HELPERS = (
-    "pgtap/functions/lib_jobs.sql",
     "pgtap/lib/fixtures.sql",
     "pgtap/lib/internals.sql",
-    "pgtap/scenarios/story.sql",
-    "python/tests/conftest.py",
+    "pgtap/lib/internals_woken.sql",
+    "python/tests/internals.py",
     "python/tests/invariants.py",
+    "python/tests/races/conftest.py",
     "python/tests/sessions.py",
+    "python/tests/worker/conftest.py",
+    "python/tests/worker/fast_worker.py",
+    "python/tests/worker/workers.py",
 )
-RUNNER = (
-    "pgtap/public_api.toml",
-    "pgtap/run.py",
+# Every Python test loads the harness. It makes databases and selects tests.
+HARNESS = (
+    "python/tests/conftest.py",
     "python/tests/path_list.py",
-    "python/tests/public_api.py",
+    "python/tests/polling.py",
+    "python/tests/prerequisites.py",
+    "python/tests/profiled.py",
+    "python/tests/sampling.py",
+    "python/tests/session_pool.py",
+    "python/tests/tiers.py",
+    "python/tests/usage.py",
 )
-# The baseline's imports of private modules that have moved since.
-MOVED = {
-    "from pgbaton._dsn ": "from pgbaton._connection.dsn ",
-    "from pgbaton._encoding ": "from pgbaton._util.encoding ",
-    "from pgbaton._json_text ": "from pgbaton._serde.json_text ",
-    "from pgbaton._sync ": "from pgbaton._client.sync ",
-    "    _foreign,\n    task,\n)": "task)\nfrom pgbaton._client import drivers as _foreign",
-    ", _debian\n": "\nfrom pgbaton._packaging import debian as _debian\n",
-}
 
 
 def copy(source: Path, tree: Path, paths: tuple[str, ...]) -> None:
@@ -65,16 +65,11 @@ def make_tree(tree: Path, code: Path) -> None:
         ["git", "archive", BASELINE, *FROM_BASELINE], cwd=ROOT, stdout=subprocess.PIPE, check=False
     )
     if archive.returncode != 0:
-        sys.exit(f"this check needs a git clone that contains commit {BASELINE[:7]}")
+        sys.exit(f"this check needs a git clone that contains commit {BASELINE[:8]}")
     tree.mkdir(parents=True)
     subprocess.run(["tar", "-x", "-C", tree], input=archive.stdout, check=True)
-    for module in tree.glob("python/tests/**/*.py"):
-        text = module.read_text("utf-8")
-        for old, new in MOVED.items():
-            text = text.replace(old, new)
-        module.write_text(text, "utf-8")
     copy(code, tree, PRODUCT)
-    copy(ROOT, tree, HELPERS)
+    copy(ROOT, tree, HELPERS + HARNESS)
     (tree / "build").mkdir()
     (tree / "build" / "node").symlink_to(ROOT / "build" / "node")
 
@@ -108,7 +103,7 @@ def select(files: dict[str, list[str]], entries: list[str]) -> list[str]:
     excluded, included = [entry for entry in entries if " " not in entry], after("keep ", entries)
     for entry in excluded + included:
         if not any(path_list.matches([entry], test) for tests in files.values() for test in tests):
-            raise ValueError(f"{EXCEPTIONS.name}: {entry} names no test of {BASELINE[:7]}")
+            raise ValueError(f"{EXCEPTIONS.name}: {entry} names no test of {BASELINE[:8]}")
     selected = []
     for file, tests in files.items():
         kept = [
@@ -122,9 +117,7 @@ def select(files: dict[str, list[str]], entries: list[str]) -> list[str]:
 
 def run_pgtap(tree: Path, files: list[str], flags: list[str]) -> bool:
     # The runner installs the SQL of the tree that holds it.
-    copy(ROOT, tree, RUNNER)
-    # One file at a time: run_maintenance.pg depends on the server's oldest open transaction.
-    command = [sys.executable, "pgtap/run.py", "-j1", *files, *flags]
+    command = [sys.executable, "pgtap/run.py", *files, *flags]
     command += ["--bindir", str(default_bindir().path), "--output", str(tree.parent)]
     return subprocess.run(command, cwd=tree, check=False).returncode == 0
 
@@ -159,9 +152,9 @@ def main() -> None:
     entries = path_list.read(EXCEPTIONS)
     tests = [test for test in select(tests_by_file(tree), entries) if re.search(args.k, test)]
     if args.skip_unchanged:
-        same = unchanged([test.partition("::")[0] for test in tests], tree, ROOT)
+        same = unchanged([test.partition("::")[0] for test in tests], tree, ROOT, HARNESS)
         tests = [test for test in tests if test.partition("::")[0] not in same]
-        print(f"{len(same)} files are unchanged since {BASELINE[:7]} and run in the current tiers")
+        print(f"{len(same)} files are unchanged since {BASELINE[:8]} and run in the current tiers")
 
     flags = ["--sample", *(["--no-skips"] if args.no_skips else [])]
     passed = []
@@ -172,7 +165,7 @@ def main() -> None:
     if not passed:
         sys.exit(f"no test matches {args.k}")
     if not all(passed):
-        sys.exit(f"a test of {BASELINE[:7]} failed: restore the behaviour, or see {EXCEPTIONS}")
+        sys.exit(f"a test of {BASELINE[:8]} failed: restore the behaviour, or see {EXCEPTIONS}")
 
 
 if __name__ == "__main__":

@@ -43,6 +43,13 @@ SOURCES = {
 }
 
 
+def write_trees(folder, sources):
+    for tree in ("earlier", "current"):
+        for name, text in sources.items():
+            (folder / tree / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / tree / name).write_text(text)
+
+
 @pytest.mark.parametrize(
     ("edited", "rerun"),
     [
@@ -56,14 +63,20 @@ SOURCES = {
 )
 @pytest.mark.parametrize("edit", [Path.unlink, lambda file: file.write_text("# edited")])
 def test_an_earlier_test_runs_if_it_or_a_file_that_it_uses_differs(tmp_path, edited, rerun, edit):
-    for tree in ("earlier", "current"):
-        for name, text in SOURCES.items():
-            (tmp_path / tree / name).parent.mkdir(parents=True, exist_ok=True)
-            (tmp_path / tree / name).write_text(text)
+    write_trees(tmp_path, SOURCES)
     edit(tmp_path / "current" / edited)
     files = [name for name in SOURCES if name.endswith(".pg") or "/test_" in name]
     same = unchanged(files, tmp_path / "earlier", tmp_path / "current")
     assert {Path(name).stem for name in files if name not in same} == rerun | {"test_page"}
+
+
+def test_a_file_that_only_the_harness_uses_makes_no_test_run_again(tmp_path):
+    write_trees(tmp_path, SOURCES | {"python/tests/conftest.py": "import helper"})
+    (tmp_path / "current/python/tests/helper.py").write_text("# edited")
+    files = ["python/tests/test_a.py", "python/tests/sub/test_b.py"]
+    trees = tmp_path / "earlier", tmp_path / "current"
+    assert unchanged(files, *trees) == set()
+    assert unchanged(files, *trees, ("python/tests/conftest.py",)) == {files[1]}
 
 
 @pytest.mark.slow

@@ -43,8 +43,13 @@ def files_in(name: str) -> list[str]:
     return re.findall(r"\w+", " ".join(modules)) + re.findall(r"[\w-]+\.\w+", name)
 
 
-def unchanged(files: list[str], tree: Path, current: Path) -> set[str]:
-    """Those of `files`, which are relative to `tree`, that `current` has as the same test."""
+def unchanged(
+    files: list[str], tree: Path, current: Path, harness: tuple[str, ...] = ()
+) -> set[str]:
+    """Those of `files`, which are relative to `tree`, that `current` has as the same test.
+
+    What a file of `harness` uses is not followed.
+    """
     by_name = defaultdict(list)
     for path in (tree / "python" / "tests").rglob("*"):
         if path.is_file() and path.suffix not in (".md", ".pyc") and path.stem != "conftest":
@@ -65,7 +70,7 @@ def unchanged(files: list[str], tree: Path, current: Path) -> set[str]:
         if path.suffix in (".pg", ".sql"):
             included = INCLUDE.findall(re.sub("--.*", "", path.read_text("utf-8")))
             yield from ((path.parent / name).resolve() for name in included)
-        elif path.suffix == ".py":
+        elif path.suffix == ".py" and path.relative_to(tree).as_posix() not in harness:
             for name in names(path):
                 yield from (file for word in files_in(name) for file in by_name[word])
 
