@@ -14,15 +14,14 @@
 -- count against a rate, unless that outcome has rest_started.
 -- claim_ahead: up to this many jobs after the first batch_size, which may then be 0. They are granted only from a
 -- backlog, on the first of at least 3 attempts, with payloads up to 32 kB, and from standard or FIFO queues without
--- limits. Start them within a tenth of a second, or report them as unstarted. Such a claim has a first lease of at most
--- ten seconds.
+-- limits. Start them within a tenth of a second, or report them as unstarted.
 --
 -- Rows come by kind. reported: id, verdict (ok, lease_lost, invalid_state or not_found) and the resulting state, for
 -- each outcome in order. refused: the same and lease_token, for each of completed_ids that was not stored. claimed: a
 -- job; is_exclusive if its key admits no other running job, is_reserved if it continues the key batch of the row
--- before. next: wait, the time until the next claim is useful; 0 after a full claim. lease: after a claim with a short
--- first lease, a queue and, in wait, the full lease to extend its jobs to. skipped: a queue that does not exist or is
--- not granted, with its SQLSTATE in verdict, and error.
+-- before. next: wait, the time until the next claim is useful; 0 after a full claim. lease: if jobs were granted ahead,
+-- a queue and, in wait, the length of its jobs' lease. skipped: a queue that does not exist or is not granted, with its
+-- SQLSTATE in verdict, and error.
 --
 -- If the claim fails, the outcomes stay stored and a warning is sent. Raises 2202E, 22004, 22023 or PB011 for a bad
 -- argument, and then stores nothing.
@@ -56,7 +55,6 @@ declare
     v_report record;
     v_row record;
     v_claim record;
-    v_has_short_lease boolean;
     v_returned bigint;
 begin
     if v_claims then
@@ -119,11 +117,10 @@ begin
 
     begin
         if claim_ahead > 0 then
-            v_claim := pgbaton._claim_with_prefetch(
+            v_claim := pgbaton._claim_ahead(
                 worker_id, v_filter.queues, v_filter.job_types, v_filter.types_by_queue, v_tags, batch_size, lease,
                 claim_ahead
             );
-            v_has_short_lease := v_claim.has_short_lease;
         else
             v_claim := pgbaton._claim_and_poll(
                 worker_id, v_filter.queues, v_filter.job_types, v_filter.types_by_queue, v_tags, batch_size, lease,
@@ -166,7 +163,7 @@ begin
     kind := 'next';
     wait := v_claim.wait;
     return next;
-    if v_has_short_lease then
+    if claim_ahead > 0 and v_claim.jobs > batch_size then
         kind := 'lease';
         for queue, wait in
             select q.name, pgbaton._add_interval(v_now, coalesce(report_and_claim.lease, q.lease)) - v_now

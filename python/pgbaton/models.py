@@ -262,7 +262,7 @@ class Exchange:
     refused: dict[tuple[int, int], ReportedJob] = field(default_factory=dict)
     """Those of `completed_ids` that were not stored, by id and lease token."""
     full_leases: dict[str, timedelta] = field(default_factory=dict)
-    """If the claim has a short first lease: the length to extend it to, by queue."""
+    """If jobs were granted ahead: the length of the claim's lease, by queue."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -176,7 +176,7 @@ class Fetcher:
     async def _begin(self, exchange: Exchange, sent_at: float, free: int) -> None:
         self.context.slots.arriving -= len(exchange.key_batches)
         slots = self.executor.admit(exchange)
-        await self.renewer.hold(slots, sent_at, exchange.full_leases)
+        await self.renewer.hold(slots, sent_at)
         self.executor.begin(slots, free)
 
     async def _pause(self, seconds: float, has_jobs: bool) -> None:

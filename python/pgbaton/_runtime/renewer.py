@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from itertools import groupby
@@ -21,8 +21,6 @@ from pgbaton.models import elapsed
 
 RENEW_AFTER = 1 / 3
 """The share of a lease that passes before it is renewed."""
-LENGTHEN_AFTER = 0.25
-"""Seconds after which a job that is still running trades its short first lease for a full one."""
 KEY_BATCH_CHECK = 1.0
 """Seconds between renewals of a key batch, which also tell of cancellations and pauses."""
 
@@ -36,10 +34,6 @@ class Lease:
     """When the call that granted it was sent, so the local deadline precedes the server's."""
     slots: list[Slot] = field(default_factory=list)
     timer: asyncio.TimerHandle | None = None
-    full: Mapping[str, timedelta] = field(default_factory=dict)
-    """For a short first lease: the full lease that running jobs get, by queue."""
-    renew_for: float | None = None
-    """Seconds that a renewal asks for, if that differs from `seconds`."""
 
     @property
     def deadline(self) -> float:
@@ -58,18 +52,14 @@ class Renewer:
         self._leases: set[Lease] = set()
         self._prune_at = 0
 
-    async def hold(
-        self, slots: Sequence[Slot], sent_at: float, full_leases: Mapping[str, timedelta]
-    ) -> None:
+    async def hold(self, slots: Sequence[Slot], sent_at: float) -> None:
         """Tracks the leases of a claim. Those of a slow claim are renewed before this returns."""
         self._prune()
         leases: dict[datetime, Lease] = {}
         for until, group in groupby(slots, lambda slot: slot.runs[0].job.lease_until):
             own = list(group)  # comparing datetimes costs less than hashing each
             if until not in leases:
-                length = elapsed(own[0].claimed_at, until)
-                longer = {queue: full for queue, full in full_leases.items() if full > length}
-                leases[until] = Lease(length.total_seconds(), sent_at, full=longer)
+                leases[until] = Lease(elapsed(own[0].claimed_at, until).total_seconds(), sent_at)
             leases[until].slots += own
         for lease in leases.values():
             self._leases.add(lease)
@@ -100,27 +90,9 @@ class Renewer:
         delay = lease.seconds * RENEW_AFTER
         if any(len(slot.runs) > 1 for slot in lease.slots):
             delay = min(delay, KEY_BATCH_CHECK)
-        at = lease.since + delay
-        if lease.full:
-            at = min(at, self._loop.time() + LENGTHEN_AFTER)
-        lease.timer = self._loop.call_at(at, self._on_due, lease)
-
-    def _on_due(self, lease: Lease) -> None:
-        """Only running jobs get a full lease: after a crash, the others must return soon."""
-        for queue, full in lease.full.items():
-            running = {
-                slot
-                for slot in lease.slots
-                if slot.runs and slot.started_at is not None and slot.runs[0].job.queue == queue
-            }
-            if running:
-                lease.slots = [slot for slot in lease.slots if slot not in running]
-                own = Lease(lease.seconds, lease.since, [*running], renew_for=full.total_seconds())
-                self._leases.add(own)
-                self._context.spawn(self._renew(own))
-        if not any(slot.runs for slot in lease.slots):
-            lease.full = {}
-        self._context.spawn(self._renew(lease))
+        lease.timer = self._loop.call_at(
+            lease.since + delay, lambda: self._context.spawn(self._renew(lease))
+        )
 
     async def _renew(self, lease: Lease) -> None:
         deadline = lease.deadline
@@ -154,12 +126,12 @@ class Renewer:
             if runs and not over.is_set():
                 ids, token = [run.job.id for run in runs], runs[0].job.lease_token
                 # The length is explicit, or a change of the queue would outdate the deadline.
-                length = timedelta(seconds=lease.renew_for or lease.seconds)
+                length = timedelta(seconds=lease.seconds)
                 verdicts = await database.client.extend_leases(ids, token, length)
                 for run, verdict in zip(runs, verdicts, strict=True):
                     run.apply_verdict(verdict.verdict)
             if not over.is_set():
-                lease.since, lease.seconds = sent_at, lease.renew_for or lease.seconds
+                lease.since = sent_at
                 over.set()
 
         try:

@@ -14,8 +14,8 @@ worker = Worker(dsn)
 
 @worker.handler("soak")
 async def write(job):
-    lease = (job.lease_until - job.claimed_at).total_seconds()
-    os.write(journal, f"{job.singleton_key} {job.payload} {os.getpid()} {lease}\n".encode())
+    line = f"{job.singleton_key} {job.payload} {os.getpid()} {job.lease_token}\n"
+    os.write(journal, line.encode())
 
 
 worker.run()

@@ -35,7 +35,7 @@ def patient(monkeypatch, eager):
     monkeypatch.setattr("pgbaton._runtime.executor.HOLD", 60.0)
 
 
-def test_the_client_reads_short_leases_and_refusals(client: Client) -> None:
+def test_the_client_reads_leases_and_refusals(client: Client) -> None:
     client.enqueue_batch("mail", range(100))
     claim = client.report_and_claim((), "w", batch_size=2, claim_ahead=20)
     assert (len(claim.jobs), claim.full_leases) == (22, {"mail": timedelta(minutes=5)})
@@ -89,15 +89,14 @@ def test_a_stop_gives_them_back_before_handlers_end(dsn: str, client: Client, co
 
 
 @pytest.mark.usefixtures("patient")
-def test_only_running_jobs_get_the_full_lease(dsn: str, client: Client, conn) -> None:
+def test_held_jobs_have_the_full_lease(dsn: str, client: Client, conn) -> None:
     def long_leases():
         ask = "select id from pgbaton.live_jobs where lease_until > now() + '1 min' order by id"
         return [job_id for (job_id,) in conn.execute(ask)]
 
     gate = Gate(worker := Worker(dsn, maintenance=False), client)
     with running(worker):
-        assert gate.waiting()
-        wait_until(lambda: long_leases() == gate.ids[500:510])
+        assert {*gate.waiting(), *gate.ids[500:510]} <= set(long_leases())
         gate.open.set()
 
 

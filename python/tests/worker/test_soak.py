@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from collections import Counter
 from contextlib import ExitStack, closing
 from datetime import timedelta
 from pathlib import Path
@@ -122,9 +123,9 @@ def test_writes_stay_in_order(tmp_path, rounds, key_batch_size):
 
 
 def runs_in(journal):
-    """Key, job number, process and length of the first lease."""
+    """Key, job number, process and lease token."""
     rows = map(str.split, journal.read_text().split("\n")[:-1])
-    return [(int(key), int(n), int(pid), float(lease)) for key, n, pid, lease in rows]
+    return [tuple(map(int, row)) for row in rows]
 
 
 @pytest.mark.timeout(900)
@@ -136,13 +137,14 @@ def test_writes_stay_in_order_with_jobs_claimed_ahead(tmp_path, rounds):
     journal.touch()
 
     def claims_ahead(node):
-        """Keeps a backlog up until the node runs a job under a short first lease."""
+        """Keeps a backlog up until the node has claimed more jobs at once than it has slots."""
         nonlocal total
         runs = runs_in(journal)
         if total - len(runs) < 3 * keys:
             numbers = range(total, total := total + 2 * keys)
             client.enqueue_batch("soak", numbers, [str(n % keys) for n in numbers])
-        return any(run[2:] == (node.process.pid, 10) for run in runs[-100:])
+        claims = Counter(run[3] for run in runs[-100:] if run[2] == node.process.pid)
+        return max(claims.values(), default=0) > 10
 
     with (
         temporary_server(durable=True) as server,

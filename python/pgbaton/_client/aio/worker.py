@@ -301,7 +301,7 @@ class WorkerCalls(Caller):
             lease (timedelta): how long they are held; default the queue's.
             key_batch_size (int): maximum consecutive jobs of a FIFO key, 1 to 1000; default 1.
             claim_ahead (int): maximum further jobs, to be started within a tenth of a second or
-                reported as unstarted, 0 to 10000; default 0. Such a claim has a short first lease.
+                reported as unstarted, 0 to 10000; default 0.
             completed_ids (Iterable[int]): jobs that completed without a result, a cheaper form of
                 outcomes; the answer names only those that were refused. Default none.
             completed_tokens (Iterable[int]): the lease token of each of them; default none.

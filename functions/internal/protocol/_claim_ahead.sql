@@ -1,10 +1,7 @@
--- _claim_and_poll with up to wanted further jobs that may wait in the worker; batch_size may be 0. If any are granted,
--- has_short_lease is true and the lease lasts at most ten seconds, so that a crash does not hold the jobs and their
--- keys for long.
-create or replace function pgbaton._claim_with_prefetch(
+-- _claim_and_poll with up to wanted further jobs that may wait in the worker; batch_size may be 0.
+create or replace function pgbaton._claim_ahead(
     worker_id text, queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
-    lease interval, wanted integer, out spans pgbaton.span[], out jobs bigint, out wait interval,
-    out has_short_lease boolean
+    lease interval, wanted integer, out spans pgbaton.span[], out jobs bigint, out wait interval
 )
 language plpgsql volatile
 as $$
@@ -15,7 +12,7 @@ declare
     v_is_second_try boolean := false;
 begin
     if queues is distinct from '{}' and pgbaton._is_read_committed() then
-        v_limit := pgbaton._prefetch_limit(queues, job_types, types_by_queue, tags, batch_size, wanted);
+        v_limit := pgbaton._prefetch_allowance(queues, job_types, types_by_queue, tags, batch_size, wanted);
         v_ahead := v_limit.jobs;
     end if;
     while v_ahead > 0 loop
@@ -23,12 +20,10 @@ begin
             v_fit := 0;
             select * into spans, jobs, wait
             from pgbaton._claim_and_poll(
-                worker_id, queues, job_types, types_by_queue, tags, batch_size + v_ahead,
-                least(coalesce(lease, v_limit.shortest_lease), '10 seconds'), 1
+                worker_id, queues, job_types, types_by_queue, tags, batch_size + v_ahead, lease, 1
             );
             v_fit := pgbaton._prefetchable_jobs(spans, batch_size, v_limit.queue_ids);
             if v_fit is null then
-                has_short_lease := true;
                 return;
             end if;
             raise exception using errcode = 'PB000', message = 'a job must not be claimed ahead';
@@ -37,7 +32,6 @@ begin
             v_is_second_try := true;
         end;
     end loop;
-    has_short_lease := false;
     if batch_size = 0 then
         spans := null;  -- variables keep their values when a claim is rolled back
         jobs := null;

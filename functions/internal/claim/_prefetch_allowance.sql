@@ -1,10 +1,10 @@
 -- How many jobs, up to wanted, a claim may take beyond batch_size: at most a third of the remaining backlog, so that
 -- other workers find work, and none if that is less than both wanted and ten.
 -- queue_ids: the queues whose jobs may wait in a worker. They have no limits, which a waiting job would use up, no
--- policy that counts states, and at least 3 attempts. shortest_lease: the shortest lease of all the queues.
-create or replace function pgbaton._prefetch_limit(
+-- policy that counts states, and at least 3 attempts.
+create or replace function pgbaton._prefetch_allowance(
     queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer, wanted integer,
-    out jobs integer, out queue_ids integer[], out shortest_lease interval
+    out jobs integer, out queue_ids integer[]
 )
 language plpgsql volatile
 as $$
@@ -14,14 +14,10 @@ declare
     v_lanes pgbaton.lanes;
 begin
     jobs := 0;
-    select
-        array_agg(q.id) filter (
-            where q.policy in ('standard', 'fifo') and not q.is_limited and (q.max_attempts < 3) is not true
-        ),
-        min(q.lease)
-    into queue_ids, shortest_lease
+    select array_agg(q.id) into queue_ids
     from pgbaton.queue as q
-    where q.id = any (v_queues.ids);
+    where q.id = any (v_queues.ids)
+        and (q.policy in ('standard', 'fifo') and not q.is_limited and (q.max_attempts < 3) is not true) is true;
     if queue_ids is null then
         return;
     end if;
