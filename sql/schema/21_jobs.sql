@@ -77,7 +77,7 @@ comment on column pgbaton.job_history.queue_id is 'Their queue.';
 comment on column pgbaton.job_history.lane_id is 'Their lane.';
 comment on column pgbaton.job_history.state is 'Final state; failed for a dead letter that was resolved.';
 comment on column pgbaton.job_history.attempt is 'Attempts made.';
-comment on column pgbaton.job_history.extra_attempts is 'Attempts granted by an operator; null for none.';
+comment on column pgbaton.job_history.extra_attempts is 'Attempts granted by an operator; null or 0 for none.';
 comment on column pgbaton.job_history.worker_id is 'The worker that claimed them last.';
 comment on column pgbaton.job_history.resolution is
 'How the jobs were removed: skipped, deleted, requeued, purged, expired or replaced. Null if they finished normally or

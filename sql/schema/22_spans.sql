@@ -72,7 +72,8 @@ comment on column pgbaton.span.queue_id is 'Its queue.';
 comment on column pgbaton.span.lane_id is 'Its lane.';
 comment on column pgbaton.span.state is 'State of its jobs.';
 comment on column pgbaton.span.attempt is 'Claims so far that count as attempts.';
-comment on column pgbaton.span.extra_attempts is 'Attempts granted by an operator beyond the limit; null for none.';
+comment on column pgbaton.span.extra_attempts is
+'Attempts granted by an operator beyond the limit. Without any: 0 once a worker has released it, and null before.';
 comment on column pgbaton.span.slot is
 'The slot of its key that it occupies; a key has at most one row in each. 0: it runs or blocks the key, or is the one
 job of an exclusive key. -1: the one job that waits for its first attempt. -2: the one that waits for a retry. Positive:

@@ -1,6 +1,7 @@
--- Inserts detached spans in this state, at their previous position and without a lease, to be claimable from run_at. An
--- unknown_retry span keeps its token if its lease expired, but not if it was revoked. In a stately queue, a job that
--- has had an attempt fails instead if another job of its key waits for a retry.
+-- Inserts detached spans in this state, at their previous position and without a lease, claimable from run_at. With
+-- a null run_at they keep their own, and are claimable now. An unknown_retry span keeps its token if its lease expired,
+-- but not if it was revoked. In a stately queue, a job that has had an attempt fails instead if another job of its key
+-- waits for a retry.
 create or replace function pgbaton._reinsert_claimable(
     spans pgbaton.span[], state pgbaton.job_state, run_at timestamptz
 )
@@ -9,7 +10,7 @@ language plpgsql volatile
 as $$
 declare
     v_sleeper_floor constant bigint := pgbaton._sleeper_floor();
-    v_is_ready constant boolean := run_at <= pgbaton._now();
+    v_is_ready constant boolean := run_at is null or run_at <= pgbaton._now();
     v_refused pgbaton.span[];
 begin
     v_refused := pgbaton._insert_spans(array(
@@ -17,8 +18,8 @@ begin
             s.lo, s.hi, s.position, s.key_position,
             -- After an expired lease, its worker may still report the job until it is claimed again.
             case when b.state = 'unknown_retry' and s.lease_until < _reinsert_claimable.run_at then s.lease_token end,
-            null, s.claimed_at, s.started_at, _reinsert_claimable.run_at, pgbaton._now(), s.day, s.queue_id, s.lane_id,
-            b.state, s.attempt, s.extra_attempts,
+            null, s.claimed_at, s.started_at, coalesce(_reinsert_claimable.run_at, s.run_at), pgbaton._now(), s.day,
+            s.queue_id, s.lane_id, b.state, s.attempt, s.extra_attempts,
             pgbaton._slot(s.policy, b.state, s.claimed_at, s.attempt, b.held_key, s.lo),
             v_is_ready and not b.lacks_baton, s.singleton_key, b.held_key, s.worker_id, s.policy
         )::pgbaton.span
