@@ -112,10 +112,9 @@ class Worker:
         key_batch_size (int): consecutive jobs of a FIFO key to claim at once. They run in order
             and take one unit of capacity, which they give up after a second. Default 1.
         max_jobs (int): after claiming this many jobs, finish them and end the run with
-            `needs_restart` set. While a long job delays that, free slots go on working. Default
-            unlimited.
-        max_memory (int): the same when the process has more bytes of resident memory after a job
-            (Linux); a handler's process above it is replaced. Default unlimited.
+            `needs_restart` set. Default unlimited.
+        max_memory (int): the same when the process has more bytes of resident memory (Linux); a
+            handler's process above it is replaced. Default unlimited.
         max_hung_threads (int): how many handlers that outlive their timeout or lease are replaced;
             with one more, /healthz fails. Default: the capacity.
         claim_ahead (int): the most jobs that wait in the worker for a slot, while there is a

@@ -124,7 +124,7 @@ class Executor:
             if not slot.runs:  # abandoned
                 continue
             run = slot.runs[0]
-            if run.is_reserved and now > slot.start_by and self._context.lifecycle.allowance(1):
+            if run.is_reserved and self._ends_key_batch(slot, now):
                 self._return_unstarted(slot)
             elif run.handler.max_size is not None:
                 self.lists.add(slot, has_backlog)
@@ -134,6 +134,11 @@ class Executor:
                 starting.append(slot)
                 self._note_start(slot, run)
         self.runner.start(starting)
+
+    def _ends_key_batch(self, slot: Slot, now: float) -> bool:
+        """After its slice it makes room for other jobs, unless the worker claims no more."""
+        lifecycle = self._context.lifecycle
+        return lifecycle.is_over_memory or (now > slot.start_by and lifecycle.allowance(1) > 0)
 
     def _start_list(self, slots: list[Slot]) -> None:
         size, now = slots[0].runs[0].handler.max_size or 1, time.monotonic()
@@ -211,7 +216,7 @@ class Executor:
         if self._stopping.is_set() or slot.is_overdue:
             run.cancel("shutdown")
         outcome = outcome_without_call(run)
-        if run.is_reserved and isinstance(outcome, Released):
+        if isinstance(outcome, Released):
             return Unstarted(is_counted=True)
         if outcome is None and not REGISTRY.enter(slot):
             message = (

@@ -58,8 +58,8 @@ class Fetcher:
             await self._linger()
             wake.clear()
             self.executor.start_lists()
-            if sent := self.reporter.take():
-                lifecycle.check_memory()
+            sent = self.reporter.take()
+            lifecycle.check_memory()
             suspect = self.queues.to_retry()
             queues = suspect or self.queues.healthy
             free = max(0, min(context.slots.free, context.settings.batch_size)) if queues else 0
@@ -134,7 +134,7 @@ class Fetcher:
                 settings.tags,
                 free,
                 settings.lease,
-                settings.key_batch_size,
+                lifecycle.key_batch_size(free),
                 ahead or None,
                 [run.job.id for _, run, _ in plain] or None,
                 [run.job.lease_token for _, run, _ in plain] or None,
@@ -203,7 +203,7 @@ class Fetcher:
         """With nothing left to do, a burst or a retiring worker waits for its other fetchers."""
         context = self.context
         if not context.slots.is_idle or not (
-            context.settings.burst or context.lifecycle.is_retiring
+            context.settings.burst or context.lifecycle.at_bound.is_set()
         ):
             return False
         await context.lifecycle.drained(context.wake)

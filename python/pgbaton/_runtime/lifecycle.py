@@ -4,19 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
 from contextlib import suppress
 from mmap import PAGESIZE
 from pathlib import Path
 
-from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime.events import EventLog
 from pgbaton._runtime.settings import Settings
 
 GRACE = 2.0
 """Seconds that interrupted handlers get to end, and the last calls to succeed."""
-FIRST_PAUSE = 5.0
-"""Seconds for which a worker at its bound claims nothing, before it works beside long jobs."""
 
 
 class Lifecycle:
@@ -26,22 +22,18 @@ class Lifecycle:
         self.stopping = asyncio.Event()
         self.stopping_now = asyncio.Event()
         self.at_bound = asyncio.Event()
-        """Set when max_jobs or max_memory is reached."""
+        """Set when max_jobs or max_memory is reached. Nothing is claimed from then on."""
+        self.is_over_memory = False
         self.may_start_ahead = True
         """Cleared from any thread, since handlers start waiting jobs without the control thread."""
         self.refused_queues: set[str] = set()
         """Queues whose first claim failed with a configuration error."""
         self._settings = settings
         self._is_asked = False
-        self._long_jobs: Callable[[], int] = lambda: 0
+        self._has_claimed = False
         self._jobs_left = settings.max_jobs
         self._fetchers: set[asyncio.Event] = set()
         self._drained: set[asyncio.Event] = set()
-
-    @property
-    def is_retiring(self) -> bool:
-        """Whether it is at a bound and claims nothing, so that its running jobs come to an end."""
-        return self.at_bound.is_set() and not self._long_jobs()
 
     @property
     def grace_period(self) -> float:
@@ -67,19 +59,21 @@ class Lifecycle:
 
     def allowance(self, wanted: int) -> int:
         """How many of the wanted jobs may be claimed within max_jobs."""
-        if self.is_retiring or self.stopping.is_set():
+        if self.at_bound.is_set() or self.stopping.is_set():
             return 0
-        if self._jobs_left is None or self.at_bound.is_set():
-            return wanted
-        return min(wanted, self._jobs_left)
+        return wanted if self._jobs_left is None else min(wanted, self._jobs_left)
 
     def allowance_ahead(self, free: int, wanted: int) -> int:
         """The last of max_jobs is never claimed ahead, since it might be released unstarted."""
-        if self.at_bound.is_set():
-            return 0
         return max(0, self.allowance(free + wanted + 1) - free - 1)
 
+    def key_batch_size(self, keys: int) -> int:
+        """How many jobs each of that many keys may bring within max_jobs."""
+        most = self._settings.key_batch_size
+        return max(1, self.allowance(keys * most) // keys) if keys else most
+
     def note_claimed(self, jobs: int) -> None:
+        self._has_claimed = True
         if self._jobs_left is not None:
             self._jobs_left -= jobs
             if self._jobs_left <= 0:
@@ -90,11 +84,21 @@ class Lifecycle:
             self._jobs_left += jobs
 
     def check_memory(self) -> None:
-        """Called after jobs only, so that a bound that is too low cannot stop all work."""
+        """Only after the first claim, so that a limit that is too low cannot stop all work."""
+        bound = self._settings.max_memory
+        if bound is not None and self._has_claimed and (used := resident_memory()) > bound:
+            self.may_start_ahead = False
+            self.is_over_memory = True
+            self._retire(f"uses {used} bytes of memory")
+
+    def warn_of_low_memory_limit(self) -> None:
         bound = self._settings.max_memory
         if bound is not None and (used := resident_memory()) > bound:
-            self.may_start_ahead = False
-            self._retire(f"uses {used} bytes of memory")
+            message = (
+                f"uses {used} bytes of memory at its start, more than its max_memory of {bound},"
+                " so it will restart after each claim. Raise max_memory"
+            )
+            EventLog(self._settings.worker_id).worker(logging.WARNING, "low limit", message)
 
     def note_reported(self, fetcher: asyncio.Event) -> None:
         """In a burst, wakes the other fetchers, since these jobs may have enqueued more."""
@@ -110,30 +114,6 @@ class Lifecycle:
             self.stop()
         await fetcher.wait()
         self._drained.discard(fetcher)
-
-    async def postpone_restart(self, running_jobs: Callable[[], Callable[[], int]]) -> None:
-        """Keeps the queues served while long jobs delay a restart.
-
-        When jobs outlast a pause, claims go on until those jobs have ended. Each pause is twice as
-        long as the one before, so a steady flow of long jobs cannot prevent the restart.
-
-        Args:
-            running_jobs: returns a function that counts how many of the jobs that are running now
-                have not ended.
-        """
-        await self.at_bound.wait()
-        pause = FIRST_PAUSE
-        while not await wait_for_event(self.stopping, pause):
-            if not (count := (left := running_jobs())()):
-                continue
-            message = f"postpones its restart until {count} long jobs have ended, and claims again"
-            EventLog(self._settings.worker_id).worker(logging.WARNING, "restart", message)
-            self._long_jobs = left
-            self._wake_all()
-            while left():
-                await asyncio.sleep(0.2)
-            self._wake_all()
-            pause *= 2
 
     def _retire(self, reason: str) -> None:
         if not self.at_bound.is_set():

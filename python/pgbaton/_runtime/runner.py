@@ -185,7 +185,7 @@ class Runner:
         return (
             following.handler.kind == run.handler.kind
             and following.handler.max_size is None
-            and not self._stopping.is_set()
+            and not (self._stopping.is_set() or self._lifecycle.is_over_memory)
             and outcome_without_call(following) is None
         )
 

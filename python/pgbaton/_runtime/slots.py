@@ -77,9 +77,7 @@ class Slots:
     @property
     def is_idle(self) -> bool:
         """Whether no outcome is worth waiting for."""
-        return not self.arriving and all(
-            slot in self.hung and slot.is_given_up for slot in self.occupied
-        )
+        return not self.arriving and next(self.awaited(), None) is None
 
     @property
     def is_live(self) -> bool:
@@ -87,6 +85,10 @@ class Slots:
         return self._hung_count <= self._max_hung and not any(
             slot.blocks_since is not None and slot.blocks_since < long_ago for slot in self.hung
         )
+
+    def awaited(self) -> Iterator[Slot]:
+        """The slots whose outcome is worth waiting for."""
+        return (slot for slot in self.occupied if not (slot in self.hung and slot.is_given_up))
 
     def runs(self) -> Iterator[Run]:
         return (run for slot in self.occupied for run in slot.runs)

@@ -10,12 +10,12 @@ import asyncio
 import contextvars
 import logging
 from collections import Counter
-from collections.abc import Callable
 from concurrent.futures import Future
 from dataclasses import replace
 from threading import Thread
 from typing import Any
 
+from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime.application import Application, post
 from pgbaton._runtime.consumer import Consumer
 from pgbaton._runtime.context import Context
@@ -25,6 +25,9 @@ from pgbaton._runtime.hooks import Hooks, LifespanTask
 from pgbaton._runtime.lifecycle import GRACE, Lifecycle
 from pgbaton._runtime.settings import Counts, Settings
 from pgbaton._runtime.timers import start_timers
+
+LATE_RESTART = 5.0
+"""Seconds after max_jobs or max_memory from which a job that delays the restart is logged."""
 
 
 class Supervisor:
@@ -109,7 +112,7 @@ class Supervisor:
         self.loop.set_exception_handler(self._on_loop_error)
         starting = self.consumers[0].context.spawn(self._start())
         if not self._settings.burst:
-            self.consumers[0].context.spawn(self.lifecycle.postpone_restart(self._running_jobs))
+            self.consumers[0].context.spawn(self._explain_late_restart())
         await self.lifecycle.stopping.wait()
         starting.cancel()
         # Cancelled again at once, it would leave its call running on the server.
@@ -132,6 +135,7 @@ class Supervisor:
             if self._life is not None:
                 self._app.state = await self._app.call(self._life.begin())
             await start_timers(first)
+            self.lifecycle.warn_of_low_memory_limit()
             for consumer in self.consumers:
                 await consumer.start()
         except Exception as error:  # not logged: the worker never started, and its caller is told
@@ -139,13 +143,18 @@ class Supervisor:
                 first.error = error
                 self.lifecycle.stop()
 
-    def _running_jobs(self) -> Callable[[], int]:
-        """Counts those of the jobs running now whose outcome is still worth waiting for."""
-        all_slots = [consumer.context.slots for consumer in self.consumers]
-        running = [(slot, slots.hung) for slots in all_slots for slot in slots.occupied]
-        return lambda: sum(
-            bool(slot.runs) and not (slot in hung and slot.is_given_up) for slot, hung in running
-        )
+    async def _explain_late_restart(self) -> None:
+        """Logs once which job the restart waits for: the one that has run longest."""
+        await self.lifecycle.at_bound.wait()
+        if await wait_for_event(self.lifecycle.stopping, LATE_RESTART):
+            return
+        awaited = [slot for one in self.consumers for slot in one.context.slots.awaited()]
+        if slot := min(awaited, key=lambda slot: slot.claimed_at, default=None):
+            message = (
+                "delays the restart for max_jobs or max_memory: the worker claims nothing until"
+                f" its running jobs have ended ({len(awaited)} now)"
+            )
+            self.consumers[0].context.log.job(logging.WARNING, "restart", slot.runs[0].job, message)
 
     def _on_loop_error(self, loop: asyncio.AbstractEventLoop, details: dict[str, Any]) -> None:
         """A callback that raised may have left a slot occupied forever."""

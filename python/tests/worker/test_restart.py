@@ -1,5 +1,6 @@
 """Restarts after a number of jobs, above a memory bound, and when source files change."""
 
+import logging
 import subprocess
 import sys
 import threading
@@ -29,35 +30,60 @@ def test_a_run_ends_at_its_bound(dsn, client, bound, jobs):
         assert worker.needs_restart is not burst
 
 
+def events(caplog, event):
+    return [r for r in caplog.records if getattr(r, "pgbaton_event", None) == event]
+
+
 @pytest.mark.parametrize("queue", ["mail", "orders"])
-@pytest.mark.parametrize("bound", [{"max_jobs": 3}, {"max_memory": 1}], ids=str)
-def test_a_long_job_delays_the_restart_but_no_queue(dsn, client, monkeypatch, bound, queue):
-    monkeypatch.setattr("pgbaton._runtime.lifecycle.FIRST_PAUSE", 0.05)
+@pytest.mark.parametrize("bound", [{"max_jobs": 1}, {"max_memory": 1}], ids=str)
+def test_nothing_is_claimed_beside_a_long_job(dsn, client, monkeypatch, caplog, bound, queue):
+    monkeypatch.setattr("pgbaton._runtime.supervisor.LATE_RESTART", 0.3)
+    caplog.set_level(logging.WARNING)
     worker = Worker(dsn, capacity=2, queue_capacity={"orders": 1}, **bound)
-    may_end = threading.Event()
-    worker.handler("mail", "long")(lambda job: may_end.wait(PATIENCE))
+    has_begun, may_end = threading.Event(), threading.Event()
+    worker.handler("mail", "long")(lambda job: has_begun.set() or may_end.wait(PATIENCE))
     worker.handler(queue)(lambda job: None)
     worker.handler("orders", "unused")(lambda job: None)
     long = client.enqueue_job("mail", job_type="long")
     with running(worker) as it:
-        wait_for_state(client, long, "active")
-        for _ in range(2):  # the second time, the worker has been idle
-            ids = [client.enqueue_job(queue, singleton_key="k") for _ in range(5)]
-            for job_id in ids:
-                wait_for_state(client, job_id, "completed")
+        assert has_begun.wait(PATIENCE)
+        later = client.enqueue_job(queue, singleton_key="k")
+        wait_until(lambda: events(caplog, "restart"))
         may_end.set()
         it.join()
     assert worker.needs_restart
-    assert (client.get_job(long).result, client.get_job(long).attempt) == (True, 1)
+    assert [record.job_id for record in events(caplog, "restart")] == [long]
+    assert (client.get_job(long).result, client.get_job(later).state) == (True, "pending")
 
 
-def test_a_steady_flow_of_long_jobs_does_not_prevent_the_restart(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.lifecycle.FIRST_PAUSE", 0.02)
-    worker = Worker(dsn, capacity=3, max_jobs=1)
-    worker.handler("mail")(lambda job: threading.Event().wait(0.1 + job.id % 3 / 10))
-    client.enqueue_batch("mail", range(1000))
-    assert worker.run().completed < 1000
-    assert worker.needs_restart
+@pytest.mark.parametrize(("max_memory", "warnings"), [(1, 1), (1 << 50, 0)])
+def test_a_memory_limit_below_the_size_at_start_is_reported(
+    dsn, client, caplog, max_memory, warnings
+):
+    worker = Worker(dsn, max_memory=max_memory)
+    worker.handler("mail")(lambda job: None)
+    worker.run(burst=True)
+    assert len(events(caplog, "low limit")) == warnings
+
+
+@pytest.mark.parametrize("keys", [1, 7])
+def test_key_batches_stay_within_max_jobs(dsn, client, keys):
+    worker = Worker(dsn, key_batch_size=50, max_jobs=33)
+    worker.handler("orders")(lambda job: None)
+    client.enqueue_batch("orders", range(400), [str(n % keys) for n in range(400)])
+    assert worker.run() == Counts(completed=33)
+
+
+def test_a_key_batch_ends_at_max_memory(dsn, client):
+    worker = Worker(dsn, key_batch_size=50, max_memory=1)
+
+    @worker.handler("orders")
+    def handle(job):
+        if job.payload > 0:
+            wait_until(worker._supervisor.lifecycle.at_bound.is_set)
+
+    client.enqueue_batch("orders", range(50), ["a"] * 50)
+    assert worker.run().completed in (1, 2)
 
 
 def test_a_stop_wins_over_a_restart(dsn, client):
