@@ -13,26 +13,19 @@ set jit = off
 as $$
 declare
     v_allowed constant integer[] := case when pgbaton._has_grants() then pgbaton._allowed_queues('work') end;
-    v_jobs integer;
+    v_job_ids bigint[];
 begin
     perform pgbaton._check_ids(job_ids), pgbaton._check_token(lease_token);
     with held as materialized (
         select generate_series(s.lo, s.hi) as id from pgbaton.span as s
         where s.lease_token = isolate_jobs.lease_token and (v_allowed is null or s.queue_id = any (v_allowed))
-    ), tenths as (
-        select j.id, ntile(10) over (order by min(j.ordinal)) as tenth
-        from unnest(job_ids) with ordinality as j (id, ordinal)
+    )
+    select array(
+        select j.id from unnest(job_ids) with ordinality as j (id, ordinal)
         where (j.id in (select h.id from held as h)) is true
         group by j.id
-    ), cohorts as materialized (
-        select nextval('pgbaton.cohort_seq') as cohort, c.ids
-        from (select array_agg(t.id) as ids from tenths as t group by t.tenth order by t.tenth offset 0) as c
-    )
-    insert into pgbaton.suspect_job (job_id, cohort)
-    select j.id, c.cohort from cohorts as c cross join lateral unnest(c.ids) as j (id)
-    order by j.id
-    on conflict on constraint suspect_job_pkey do update set cohort = excluded.cohort;
-    get diagnostics v_jobs = row_count;
-    return v_jobs;
+        order by min(j.ordinal)
+    ) into v_job_ids;
+    return pgbaton._assign_cohorts(v_job_ids);
 end;
 $$;

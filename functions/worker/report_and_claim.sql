@@ -4,9 +4,14 @@
 -- result), failed (error_message; optional error_stack, retryable, run_in), released, deferred (run_in), unstarted or
 -- cancelled. Released, deferred and unstarted jobs lose no attempt, and unstarted ones do not count against a rate. For
 -- a job that is being cancelled, every outcome but completed acknowledges the cancellation.
+-- Failed or deferred jobs with the same retry_group, a number, become due together unless their delay settings differ.
+-- With isolate, they are also divided into cohorts, as by isolate_jobs.
 -- completed_ids and completed_tokens: a cheaper form for jobs that completed without a result. They are applied first.
 --
 -- subscriptions: a JSON array of objects with queue and job_type, where a missing field matches all; null is all jobs.
+-- An entry with a queue may have except, an array of job types that it does not match. With max_wait and min_jobs, its
+-- jobs stay unclaimed until there are min_jobs or the oldest has been due for max_wait. They do not wait if one is a
+-- retry, or if a key has more due jobs than jobs_per_key (default 1).
 -- tags, batch_size and lease are those of claim_job_batch. Without worker_id, or with batch_size and claim_ahead 0,
 -- nothing is claimed.
 -- key_batch_size: each claimed FIFO job brings the following jobs of its key, up to this number and 1 MiB of payloads
@@ -49,7 +54,9 @@ declare
     v_claims constant boolean := worker_id is not null and (batch_size = 0 and claim_ahead = 0) is not true;
     v_reports constant boolean := coalesce(outcomes <> '[]' or completed_ids <> '{}', false);
     v_tags constant text[] := case when tags = '{}' then tags else pgbaton._normalize_tags(tags) end;
-    v_filter constant record := pgbaton._subscription_filter(subscriptions);
+    v_filter record := pgbaton._subscription_filter(subscriptions);
+    v_has_options constant boolean := subscriptions @? '$[*] ? (exists (@.except) || exists (@.max_wait))';
+    v_narrowed record;
     v_limited_ids integer[];
     v_given integer;  -- how many outcomes the caller passed, if some of completed_ids may have been appended
     v_report record;
@@ -116,6 +123,10 @@ begin
     end if;
 
     begin
+        if v_has_options then
+            v_narrowed := pgbaton._narrow_filter(subscriptions, v_filter.queues, v_tags, true, v_filter.types_by_queue);
+            v_filter.types_by_queue := v_narrowed.types_by_queue;
+        end if;
         if claim_ahead > 0 then
             v_claim := pgbaton._claim_ahead(
                 worker_id, v_filter.queues, v_filter.job_types, v_filter.types_by_queue, v_tags, batch_size, lease,
@@ -126,6 +137,14 @@ begin
                 worker_id, v_filter.queues, v_filter.job_types, v_filter.types_by_queue, v_tags, batch_size, lease,
                 key_batch_size
             );
+        end if;
+        -- Look again, since the claim's maintenance may have begun or filled a list.
+        if v_has_options and v_claim.wait > '0' then
+            v_narrowed := pgbaton._narrow_filter(subscriptions, v_filter.queues, v_tags, true, v_filter.types_by_queue);
+            v_claim.wait := case
+                when v_filter.types_by_queue @> v_narrowed.types_by_queue is false then '0'
+                else least(v_claim.wait, v_narrowed.wait)
+            end;
         end if;
     exception
         when data_exception or integrity_constraint_violation or object_not_in_prerequisite_state

@@ -1,4 +1,5 @@
 -- wait_for_jobs with the subscriptions of report_and_claim. Queues that do not exist or are not granted are ignored.
+-- While jobs are left out by an entry's except or max_wait, wait is at most a second.
 -- Raises 2202E, 22004 or 22023.
 create or replace function pgbaton.wait_for_subscriptions(
     worker_id text, subscriptions jsonb default null, tags text[] default '{}', max_wait interval default '30 seconds',
@@ -12,13 +13,22 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_filter constant record := pgbaton._subscription_filter(subscriptions);
+    v_filter record := pgbaton._subscription_filter(subscriptions);
+    v_narrowed record;
 begin
     if v_filter.queues = '{}' then
         perform pgbaton._check_claim(worker_id, null, 1, max_wait);
         channel := pgbaton._channel(worker_id);
         wait := coalesce(max_wait, '30 seconds');
         return;
+    end if;
+    if subscriptions @? '$[*] ? (exists (@.except) || exists (@.max_wait))' then
+        perform pgbaton._check_claim(worker_id, null, 1, max_wait);
+        v_narrowed := pgbaton._narrow_filter(
+            subscriptions, v_filter.queues, pgbaton._normalize_tags(tags), false, v_filter.types_by_queue
+        );
+        v_filter.types_by_queue := v_narrowed.types_by_queue;
+        max_wait := least(max_wait, v_narrowed.wait);
     end if;
     select w.channel, w.wait into channel, wait
     from pgbaton._begin_wait(

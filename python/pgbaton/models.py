@@ -230,6 +230,10 @@ class JobReport:
     """The delay of a deferred job, or of a retry in place of the queue's."""
     rest_started: bool = False
     """The later jobs of its key batch were started too, so they still count against a rate."""
+    retry_group: int | None = None
+    """Failed or deferred jobs that are reported together with the same number are due together."""
+    isolate: bool = False
+    """Divides its retry_group into cohorts, to find the job that made them all fail."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -95,7 +95,8 @@ create table pgbaton.suspect_job (
     job_id bigint not null constraint suspect_job_pkey primary key,
     cohort bigint
 );
-comment on table pgbaton.suspect_job is 'Live jobs that have lost a lease. Maintenance deletes the rows of the others.';
+comment on table pgbaton.suspect_job is
+'Live jobs that have lost a lease, or failed together for one of them. Maintenance deletes the rows of the others.';
 comment on column pgbaton.suspect_job.job_id is 'The job.';
 comment on column pgbaton.suspect_job.cohort is
 'A worker holds jobs of one cohort at a time, and each has a span of its own. Null: not isolated yet.';

@@ -24,6 +24,7 @@ declare
         {"needs": ["blocked_keys"], "gets": ["list_blocked_keys", "find_blocked_keys"]},
         {"needs": ["list_queues"], "gets": ["list_queue_limits"]},
         {"needs": ["claimed_jobs"], "gets": ["isolate_jobs", "isolated_jobs"]},
+        {"needs": ["report_and_claim"], "also": ["isolated_jobs"]},
         {"needs": ["spark_unended"], "gets": ["spark_progress"]},
         {"needs": ["spark_stage"], "gets": ["spark_inbox"]},
         {"needs": ["enqueue_inbox", "spark_begin"], "gets": ["spark_inbox"],

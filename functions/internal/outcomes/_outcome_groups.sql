@@ -9,8 +9,10 @@ language plpgsql stable
 as $$
 begin
     perform pgbaton._check_objects(
-        'outcomes', outcomes,
-        '{job_id,lease_token,outcome,result,error_message,error_stack,retryable,run_in,rest_started}'
+        'outcomes', outcomes, array[
+            'job_id', 'lease_token', 'outcome', 'result', 'error_message', 'error_stack', 'retryable', 'run_in',
+            'rest_started', 'retry_group', 'isolate'
+        ]
     );
     return query
     select
@@ -19,7 +21,7 @@ begin
         array_agg(o.error_message), array_agg(o.error_stack)
     from rows from (jsonb_to_recordset(outcomes) as (
         job_id bigint, lease_token bigint, outcome text, result jsonb, error_message text, error_stack text,
-        retryable boolean, run_in interval, rest_started boolean
+        retryable boolean, run_in interval, rest_started boolean, retry_group bigint, isolate boolean
     )) with ordinality as o
     group by 1, 2, 3, 4
     order by coalesce(o.outcome, 'completed') <> 'completed', min(o.ordinality);
@@ -29,7 +31,7 @@ then
     raise exception using
         errcode = 'invalid_parameter_value',
         message = format('outcomes has an invalid value: %s', left(sqlerrm, 200)),
-        hint = 'job_id and lease_token are integers, retryable and rest_started are booleans, and run_in is an '
-            'interval such as "5 s".';
+        hint = 'job_id, lease_token and retry_group are integers, retryable, rest_started and isolate are '
+            'booleans, and run_in is an interval such as "5 s".';
 end;
 $$;

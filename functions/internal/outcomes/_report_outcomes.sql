@@ -10,6 +10,7 @@ declare
     v_spans pgbaton.span[];
     v_row pgbaton.verdict;
     v_at integer;
+    v_has_retries boolean;
 begin
     for v_group in select g.* from pgbaton._outcome_groups(outcomes) as g loop
         if v_group.lease_token is null then
@@ -34,6 +35,7 @@ begin
             v_spans := pgbaton._complete_batch(v_group.job_ids, v_group.lease_token, v_group.results, wakes);
             continue when v_spans is null or pgbaton._count_jobs(v_spans) = cardinality(v_group.job_ids);
         else
+            v_has_retries := true;
             v_spans := pgbaton._apply_outcome(
                 v_group.job_ids, v_group.lease_token, v_group.outcome, v_group.messages, v_group.stacks,
                 v_group.retryable, v_group.run_in, outcomes
@@ -46,5 +48,8 @@ begin
             states[v_at] := case when v_row.verdict <> 'not_found' then pgbaton._state_of(v_row.job_id) end;
         end loop;
     end loop;
+    if v_has_retries and outcomes @? '$[*].retry_group' then
+        perform pgbaton._group_retries(outcomes, verdicts, states);
+    end if;
 end;
 $$;

@@ -1,5 +1,5 @@
 -- Turns (queue, job type) pairs into the filter of _lane_matches. unavailable: queues that do not exist or are not
--- granted. Raises 22023.
+-- granted. An entry's other options are checked here, and applied by _narrow_filter. Raises 22023.
 create or replace function pgbaton._subscription_filter(
     subscriptions jsonb, out queues text[], out job_types text[], out types_by_queue jsonb, out unavailable text[]
 )
@@ -22,10 +22,7 @@ begin
             v_entry - '{queue,job_type}'::text[] <> '{}'
             or v_entry @? 'strict $.* ? (@ != null && @.type() != "string")'
         end) is not false then
-            raise exception using
-                errcode = 'invalid_parameter_value',
-                message = format('subscription %s is missing or invalid', v_index + 1),
-                hint = 'Pass a JSON array such as [{"queue": "mail", "job_type": "welcome"}], or null for all jobs.';
+            perform pgbaton._check_subscription(v_entry, v_index + 1);
         end if;
         v_names := array_append(v_names, v_entry ->> 'queue');
         v_types := array_append(v_types, v_entry ->> 'job_type');

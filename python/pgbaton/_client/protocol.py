@@ -27,6 +27,12 @@ Subscription: TypeAlias = tuple[str | None, str | None]
 """A queue and a job type; None matches all."""
 
 
+class NarrowedSubscription(tuple[str, str | None]):
+    """A subscription with further options of report_and_claim, as JSON values."""
+
+    options: dict[str, Any]
+
+
 @dataclass(frozen=True, slots=True)
 class NextJobRow(ClaimedJob):
     """The columns of complete_and_claim, for drivers that return rows as JSON."""
@@ -93,6 +99,9 @@ def _outcome(report: JobReport, encode: Callable[[Any, int], Json]) -> str:
     check_boolean(report.rest_started)
     if report.rest_started:
         fields["rest_started"] = True
+    check_boolean(report.isolate)
+    if report.retry_group is not None:
+        fields |= {"retry_group": integer(report.retry_group), "isolate": report.isolate}
     return str(json_value(fields))
 
 
@@ -104,7 +113,8 @@ def subscription_list(subscriptions: Iterable[Subscription] | None) -> str | Non
     for pair in several(subscriptions):
         if not isinstance(pair, tuple | list) or len(pair) != 2:
             raise wrong_type(pair, "a subscription", "a pair (queue, job type or None)")
-        entries.append({"queue": text(pair[0]), "job_type": text(pair[1])})
+        options = pair.options if isinstance(pair, NarrowedSubscription) else {}
+        entries.append({"queue": text(pair[0]), "job_type": text(pair[1]), **options})
     return json_value(entries)
 
 

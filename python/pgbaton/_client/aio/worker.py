@@ -722,7 +722,7 @@ class WorkerCalls(Caller):
         return await self._value(int, "isolate_jobs", given)
 
     async def isolated_jobs(self, lease_token: int) -> list[IsolatedJob]:
-        """The jobs of a claim that are suspected of causing crashes.
+        """The jobs of a claim that are suspected of causing crashes or failing a list.
 
         Args:
             lease_token (int): token of the claim.

@@ -302,7 +302,7 @@ class WorkerCalls(Caller):
             lease (timedelta): how long they are held; default the queue's.
             key_batch_size (int): maximum consecutive jobs of a FIFO key, 1 to 1000; default 1.
             claim_ahead (int): maximum further jobs, to be started within a tenth of a second or
-                reported as unstarted, 0 to 10000; default 0. Such a claim has a short first lease.
+                reported as unstarted, 0 to 10000; default 0.
             completed_ids (Iterable[int]): jobs that completed without a result, a cheaper form of
                 outcomes; the answer names only those that were refused. Default none.
             completed_tokens (Iterable[int]): the lease token of each of them; default none.
@@ -721,7 +721,7 @@ class WorkerCalls(Caller):
         return self._value(int, "isolate_jobs", given)
 
     def isolated_jobs(self, lease_token: int) -> list[IsolatedJob]:
-        """The jobs of a claim that are suspected of causing crashes.
+        """The jobs of a claim that are suspected of causing crashes or failing a list.
 
         Args:
             lease_token (int): token of the claim.
