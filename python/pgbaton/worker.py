@@ -286,8 +286,8 @@ class Worker:
 
         It returns None, or a dict by job id: an exception there counts as raised for that job,
         any other value is its result, and jobs left out are completed. What it raises counts for
-        all, and their retries come in smaller lists. An `async def` runs in the event loop, another
-        function in a thread.
+        all, and they are retried together; lists are split only to find a job that makes them
+        fail. An `async def` runs in the event loop, another function in a thread.
 
         Args:
             queue (str): the queue to handle.
@@ -296,8 +296,8 @@ class Worker:
                 the worker's capacity and batch_size bound.
             timeout (timedelta): how long a call may run; default unlimited.
             rules (Mapping): what exceptions mean, as for `handler`; default none.
-            max_wait (timedelta): how long a list that is not full waits for new jobs; default not
-                at all.
+            max_wait (timedelta): how long jobs stay in the queue so that their list can fill;
+                default not at all.
             key_batches (bool): let a list have several consecutive jobs of a FIFO key, up to the
                 worker's key_batch_size. Those after one that does not complete run again. Default
                 false: at most one job of each key.

@@ -7,14 +7,13 @@ from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from functools import partial
 from math import ceil
-from typing import Any, TypeVar
+from typing import Any
 
 from pgbaton._runtime.coding import Coding
+from pgbaton._runtime.culprits import is_unexplained, may_share_retry, trial_for
 from pgbaton._runtime.outcomes import Completed, Outcome, Stopped, of_error, of_result
 from pgbaton._runtime.running import FIELDS, Handler, Run, RunningJob
 from pgbaton._runtime.settings import Default
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -34,6 +33,8 @@ class Batch:
     def __init__(self, runs: Sequence[Run]) -> None:
         first = runs[0]
         assert isinstance(first.handler.function, BatchFunction)
+        self.trial = trial_for(runs)
+        """Runs alone if the call fails without naming a cause; see `culprits`."""
         self._runs = runs
         self._function = first.handler.function
         self._rules = first.handler.rules
@@ -44,6 +45,7 @@ class Batch:
         self.call = Run(RunningJob(*FIELDS(first.job)), handler, first.state, first.worker_id)
         for run in runs:
             run.interrupt = partial(self._interrupt, run)
+            run.retry_group = run.retry_group or first.job.id
 
     def outcomes(self, of_call: Outcome) -> list[Outcome]:
         """Concludes the runs. If the call did not complete, its outcome is that of each job."""
@@ -55,6 +57,14 @@ class Batch:
             elif stopped and isinstance(of_call, Stopped):  # by another job's raise_if_cancelled
                 run.cancel_reason = run.cancel_reason or "shutdown"
         return [run.conclude(own.get(run.job.id, of_call)) for run in self._runs]
+
+    def needs_trial(self, of_call: Outcome) -> bool:
+        """Whether the call failed or timed out, and any of its jobs may be the cause."""
+        return (
+            is_unexplained(self.call.interpret(of_call))
+            and all(run.cancel_reason in (None, "timeout") for run in self._runs)
+            and not (self.trial and self.trial.job.id in self._undecoded)
+        )
 
     def _interrupt(self, run: Run) -> None:
         """A cancelled job does not interrupt the others; they are released if a lost one does."""
@@ -108,27 +118,19 @@ class Batch:
 
 def group_of(run: Run) -> object:
     """Equal for jobs that may share a list. Retries stay apart from other attempts."""
-    return id(run.handler), run.job.attempt, list_size(run)
+    return id(run.handler), run.job.attempt, run.cohort, list_size(run)
 
 
 def list_size(run: Run) -> int:
-    """The most jobs to collect with this one, before `split`.
+    """The most jobs in a list with this one.
 
-    Lists shrink to a quarter with each retry, and a last retry runs alone. So a job that makes its
-    list raise cannot use up the attempts of the others.
+    A last retry runs alone, so a job that makes its list raise cannot make the others fail
+    permanently. A cohort is at most a tenth of a list.
     """
-    job, size = run.job, run.handler.max_size or 1
-    if job.attempt == 1 or size == 1:
-        return size
-    if job.max_attempts is not None and job.attempt >= job.max_attempts:
-        return 1
-    return 2 * max(1, size >> 2 * (job.attempt - 1))
-
-
-def split(members: list[T], first: Run) -> list[list[T]]:
-    """Retries are halved, so that a list that raised is split even if it was short."""
-    half = len(members) // 2 if first.job.attempt > 1 else 0
-    return [part for part in (members[:half], members[half:]) if part]
+    size = run.handler.max_size or 1
+    if not may_share_retry(run):
+        return size if run.job.attempt == 1 else 1
+    return size if run.cohort is None else ceil(size / 10)
 
 
 def jobs_per_slot(handler: Handler, capacity: int) -> int:

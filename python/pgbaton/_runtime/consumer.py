@@ -21,9 +21,10 @@ from pgbaton._runtime.pace import Pace
 from pgbaton._runtime.queues import Queues
 from pgbaton._runtime.renewer import Renewer
 from pgbaton._runtime.reporter import Reporter
+from pgbaton._runtime.subscriptions import Subscriptions
 from pgbaton._runtime.waiter import Waiter
 
-OLDEST_DATABASE = "0.2.1.dev2"
+OLDEST_DATABASE = "0.3.1.dev1"
 """The first version with all the arguments that a worker passes."""
 
 
@@ -38,7 +39,8 @@ class Consumer:
         self.pace = Pace(context.settings, context.handlers.can_wait(queues))
         self.executor = Executor(context, self.reporter, self.pace)
         self.renewer = Renewer(context, self.executor.expect_end)
-        self.waiter = Waiter(context, self.queues)
+        self.subscriptions = Subscriptions(context, self.executor.can_start)
+        self.waiter = Waiter(context, self.queues, self.subscriptions)
         self.heartbeat = Heartbeat(context)
         self.lease_failures = LeaseFailures(context, queues, self.observers)
         self._fetching: asyncio.Task[None] | None = None
@@ -71,6 +73,7 @@ class Consumer:
         fetcher = Fetcher(
             context,
             self.queues,
+            self.subscriptions,
             self.executor,
             self.reporter,
             self.renewer,

@@ -6,19 +6,21 @@ import asyncio
 import logging
 import time
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from datetime import timedelta
 
 from pgbaton._runtime.calling import outcome_without_call
 from pgbaton._runtime.context import Context
+from pgbaton._runtime.culprits import is_unexplained
+from pgbaton._runtime.handover import Handover
 from pgbaton._runtime.lists import Lists
-from pgbaton._runtime.outcomes import Completed, Failed, Outcome, Released, Unstarted
+from pgbaton._runtime.outcomes import Completed, Outcome, Released, Unstarted
 from pgbaton._runtime.pace import HOLD, Pace
 from pgbaton._runtime.registry import REGISTRY
 from pgbaton._runtime.reporter import Reporter
 from pgbaton._runtime.runner import Ended, Runner
-from pgbaton._runtime.running import FIELDS, FinishedRun, Run, running_job, set_run
+from pgbaton._runtime.running import FIELDS, FinishedRun, Handler, Run, running_job, set_run
 from pgbaton._runtime.slots import Slot
 from pgbaton.models import Exchange
 
@@ -41,8 +43,17 @@ class Executor:
         self._finished: FinishedRun | None = None
         self._stopping = context.lifecycle.stopping
         self._loop = asyncio.get_running_loop()
-        self.runner = Runner(context, self._on_ended)
+        self._on_trial: dict[Slot, list[Ended]] = {}
+        """The outcomes of failed lists, by the slot of the trial that they wait for."""
+        self.handover = Handover(context, self._take_back)
+        self.runner = Runner(context, self.handover, self._on_ended, self._start_trial)
         self.lists = Lists(context)
+
+    def can_start(self, handler: Handler) -> bool:
+        """Whether jobs should be claimed for the handler now."""
+        if handler.kind == "async" and self.handover.is_blocked:
+            return False
+        return handler.max_size is None or self.lists.has_room(handler)
 
     def admit(self, exchange: Exchange) -> list[Slot]:
         """Gives each key batch of a claim a slot."""
@@ -79,14 +90,9 @@ class Executor:
 
     def start_lists(self) -> None:
         """Starts the lists that are due. Not during a claim, whose slots they might take."""
-        if not self.lists:
-            return
-        for slots, fits in self.lists.take_due():
-            if fits:
+        if self.lists:
+            for slots in self.lists.take_due():
                 self._start_list(slots)
-            else:  # retries were split into more lists than may run
-                for slot in slots:
-                    self._return_unstarted(slot)
 
     def release_waiting(self) -> None:
         """Releases the jobs that were claimed ahead."""
@@ -103,6 +109,8 @@ class Executor:
     def abandon(self) -> None:
         """Releases the jobs whose handlers could not be interrupted."""
         self.runner.collect()
+        for slot in list(self._on_trial):
+            self._end_trial(slot, False)
         for slot in list(self._slots.occupied):
             if not slot.is_given_up:
                 run = slot.runs[0]
@@ -119,7 +127,7 @@ class Executor:
 
     def _start(self, slots: Iterable[Slot], has_backlog: bool = True) -> None:
         """Starts the first job of each slot, or adds it to a list."""
-        starting, now = [], time.monotonic()
+        starting, listed, now = [], [], time.monotonic()
         for slot in slots:
             if not slot.runs:  # abandoned
                 continue
@@ -127,13 +135,16 @@ class Executor:
             if run.is_reserved and self._ends_key_batch(slot, now):
                 self._return_unstarted(slot)
             elif run.handler.max_size is not None:
-                self.lists.add(slot, has_backlog)
+                listed.append(slot)
             elif self._may_start(slot):
                 self._slots.share(slot, False)
                 slot.started_at = now
                 starting.append(slot)
                 self._note_start(slot, run)
         self.runner.start(starting)
+        if listed:
+            for slot in self.lists.add(listed, has_backlog):
+                self._return_unstarted(slot)
 
     def _ends_key_batch(self, slot: Slot, now: float) -> bool:
         """After its slice it makes room for other jobs, unless the worker claims no more."""
@@ -155,6 +166,29 @@ class Executor:
             self._slots.share(slots[0], False)  # the one that counted may have been refused
             self.runner.start_list(starting)
 
+    def _start_trial(self, ended: list[Ended], trial: Run) -> None:
+        """Runs one job of a failed list again, alone. The others are reported along with it."""
+        own = next(slot for slot, run, *_ in ended if run.job.id == trial.job.id)
+        if self._stopping.is_set() or not all(
+            slot.runs and not slot.is_given_up and slot not in self._slots.hung
+            for slot, *_ in ended
+        ):
+            self._on_ended(ended)
+            return
+        for slot, run, *_ in ended:
+            slot.is_overdue = False
+            if run.timer is not None:
+                run.timer.cancel()
+        self._on_trial[own] = [one for one in ended if one[0] is not own]
+        own.runs[0] = trial
+        self._start_list([own])
+
+    def _end_trial(self, own: Slot, has_succeeded: bool) -> None:
+        for slot, run, outcome, *_ in self._on_trial.pop(own):
+            if slot.runs:
+                run.is_suspect = has_succeeded
+                self._settle(slot, run, outcome)
+
     def _may_start(self, slot: Slot) -> bool:
         """Whether the slot's first job may start. If not, that job is settled."""
         run = slot.runs[0]
@@ -167,6 +201,18 @@ class Executor:
         self._context.lifecycle.note_unstarted(len(slot.runs))
         slot.runs[0].is_running = False
         self._settle(slot, slot.runs[0], Unstarted())
+
+    def _take_back(self, slots: Sequence[Slot]) -> None:
+        """Returns jobs that the event loop has not started, and those that wait behind them."""
+        self.runner.collect()  # in a key batch, the jobs in front of them
+        for slot in dict.fromkeys(slots):
+            if slot.runs:
+                if (timer := slot.runs[0].timer) is not None:
+                    timer.cancel()
+                for run in slot.runs:
+                    run.rest_started = False
+                self._return_unstarted(slot)
+        self._note_overdue()
 
     def _add_waiting(self, slots: list[Slot]) -> None:
         start_by, waiting, lined_up, timed = time.monotonic() + HOLD, self._slots.waiting, [], []
@@ -242,8 +288,8 @@ class Executor:
             if not slot.runs:  # abandoned
                 continue
             if run.handler.max_size is not None:
-                self.lists.note_call(at - (slot.started_at or at), at)
-                if isinstance(outcome, Failed):
+                self.lists.note_call(run.handler, at - (slot.started_at or at))
+                if is_unexplained(outcome):
                     self.lists.note_failure(run)
             self._settle(slot, run, outcome, goes_on)
             if goes_on:
@@ -269,10 +315,12 @@ class Executor:
         if not goes_on and not (slot.runs and isinstance(outcome, Completed)):
             REGISTRY.leave(slot)
             self._slots.vacate(slot)
+            if self._on_trial and slot in self._on_trial:
+                self._end_trial(slot, isinstance(outcome, Completed))
         self._context.wake.set()
 
     def _time_out(self, slot: Slot, run: Run) -> None:
-        if run.is_running:
+        if run.is_running and not self.handover.withdraw(slot):
             message = f"exceeded its timeout of {run.handler.timeout}: interrupted"
             self._log.job(logging.WARNING, "timeout", run.job, message)
             slot.is_overdue = True
@@ -280,12 +328,14 @@ class Executor:
             self.expect_end(slot)
 
     def _check_hung(self, slot: Slot) -> None:
-        if not slot.runs or slot.started_at is None:
+        if not slot.runs or slot.started_at is None or not (slot.is_overdue or slot.is_given_up):
             return
         if slot not in self._slots.hung:
             self._slots.hung.add(slot)
             message = f"has a hung handler; {len(self._slots.hung)} hung in total"
             level = logging.WARNING if self._slots.is_live else logging.ERROR
             self._log.job(level, "hung", slot.runs[0].job, message)
+            if slot in self._on_trial:
+                self._end_trial(slot, False)
             self._start_waiting()
         self._context.wake.set()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 
 import psycopg
@@ -13,12 +14,15 @@ from pgbaton._connection.idle import LOCKED_POLL, POLL
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime.advice import CapacityAdvice, KeyAdvice
 from pgbaton._runtime.context import Context
+from pgbaton._runtime.culprits import may_share_retry
 from pgbaton._runtime.executor import Executor
 from pgbaton._runtime.pace import Pace
 from pgbaton._runtime.queues import Queues
 from pgbaton._runtime.renewer import Renewer
 from pgbaton._runtime.reporter import REFUSALS, Pending, Reporter
 from pgbaton._runtime.retry import passes
+from pgbaton._runtime.slots import Slot
+from pgbaton._runtime.subscriptions import Subscriptions
 from pgbaton._runtime.waiter import Waiter
 from pgbaton.models import Exchange
 
@@ -36,6 +40,7 @@ class Fetcher:
 
     context: Context
     queues: Queues
+    subscriptions: Subscriptions
     executor: Executor
     reporter: Reporter
     renewer: Renewer
@@ -62,15 +67,18 @@ class Fetcher:
             lifecycle.check_memory()
             suspect = self.queues.to_retry()
             queues = suspect or self.queues.healthy
+            wanted = self.subscriptions.of_queues(queues) or context.handlers.subscriptions(suspect)
+            queues = queues if wanted else []
             free = max(0, min(context.slots.free, context.settings.batch_size)) if queues else 0
             ahead = self._ahead() if queues and not suspect else 0
             if sent and suspect:  # a claim along with outcomes would not raise its error
-                await self._exchange(sent, [], 0)
+                await self._exchange(sent, [], [], 0)
                 sent = []
             if not suspect and (top_up := self.executor.lists.top_up()):
-                await self._exchange(sent, [top_up.queue], top_up.size, 0, top_up.subscriptions)
+                wanted = self.subscriptions.of_handler(top_up.queue, top_up.handler)
+                await self._exchange(sent, [top_up.queue], wanted, top_up.size)
             elif sent or lifecycle.allowance(free) > 0 or (ahead and self.pace.is_flowing):
-                exchange = await self._exchange(sent, queues, free, ahead)
+                exchange = await self._exchange(sent, queues, wanted, free, ahead)
                 if exchange is not None and exchange.wait is not None and free:
                     await self._pause(exchange.wait.total_seconds(), bool(exchange.jobs))
             elif wake.is_set():
@@ -113,9 +121,9 @@ class Fetcher:
         self,
         sent: list[Pending],
         queues: list[str],
+        subscriptions: list[Subscription],
         free: int,
         ahead: int = 0,
-        only: list[Subscription] | None = None,
     ) -> Exchange | None:
         """None if the call failed; the outcomes are dealt with either way."""
         context, settings, lifecycle = self.context, self.context.settings, self.context.lifecycle
@@ -130,7 +138,7 @@ class Fetcher:
             return await context.database.client.report_and_claim(
                 self.reporter.reports(own),
                 settings.worker_id,
-                only or context.handlers.subscriptions(queues),
+                subscriptions,
                 settings.tags,
                 free,
                 settings.lease,
@@ -177,7 +185,23 @@ class Fetcher:
         self.context.slots.arriving -= len(exchange.key_batches)
         slots = self.executor.admit(exchange)
         await self.renewer.hold(slots, sent_at)
+        if not self.pace.is_enabled:  # workers with batch handlers never claim ahead
+            await self._read_cohorts(slots)
         self.executor.begin(slots, free)
+
+    async def _read_cohorts(self, slots: list[Slot]) -> None:
+        """Finds out which retried jobs belong to a list that was split."""
+        runs = [slot.runs[0] for slot in slots if slot.runs and may_share_retry(slot.runs[0])]
+        if not runs:
+            return
+        database, token = self.context.database, runs[0].job.lease_token
+        with suppress(psycopg.Error):  # a culprit still fails alone, on its last attempt
+            found = await database.retrying(
+                lambda: database.client.isolated_jobs(token), self.context.lifecycle.stopping
+            )
+            cohorts = {one.job_id: one.cohort for one in found}
+            for run in runs:
+                run.cohort = cohorts.get(run.job.id)
 
     async def _pause(self, seconds: float, has_jobs: bool) -> None:
         slots, wake = self.context.slots, self.context.wake
@@ -202,9 +226,8 @@ class Fetcher:
     async def _rest(self) -> bool:
         """With nothing left to do, a burst or a retiring worker waits for its other fetchers."""
         context = self.context
-        if not context.slots.is_idle or not (
-            context.settings.burst or context.lifecycle.at_bound.is_set()
-        ):
+        has_drained = context.settings.burst and not self.executor.handover.is_blocked
+        if not context.slots.is_idle or not (has_drained or context.lifecycle.at_bound.is_set()):
             return False
         await context.lifecycle.drained(context.wake)
         return True

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping
 
 from pgbaton._client.protocol import Subscription
 from pgbaton._runtime.pace import HOLD
@@ -48,12 +48,8 @@ class Handlers:
     def of_queue(self, queue: str) -> Iterable[Handler]:
         return self._handlers[queue].values()
 
-    def subscriptions_like(self, jobs: Sequence[ClaimedJob]) -> list[Subscription]:
-        """For more jobs of the one handler that takes these, and for no other handler's."""
-        queue = jobs[0].queue
-        if len(self._handlers[queue]) == 1:
-            return self.subscriptions([queue])
-        return [(queue, kind) for kind in sorted({job.job_type for job in jobs})]
+    def by_job_type(self, queue: str) -> Mapping[str | None, Handler]:
+        return self._handlers[queue]
 
     def subscriptions(self, queues: Iterable[str]) -> list[Subscription]:
         return [(queue, kind) for queue in queues for kind in self.job_types(queue) or (None,)]

@@ -104,6 +104,8 @@ class Failed:
     report: str = ""
     error: BaseException | None = field(default=None, compare=False, repr=False)
     error_type: str | None = None
+    is_requested: bool = False
+    """The handler or a rule asked for the retry, so no job's data is suspected."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +154,8 @@ def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
     report = ""
     if not isinstance(error, Retry):
         report = cleaned("".join(report_of(error)[-30:]))
-    return Failed(message_of(error), permanent, retry_in, report, error, type_name(type(error)))
+    kind, is_requested = type_name(type(error)), isinstance(ruling, Retry)
+    return Failed(message_of(error), permanent, retry_in, report, error, kind, is_requested)
 
 
 def check_rules(rules: Rules | None) -> None:

@@ -13,7 +13,14 @@ def report_of(run: Run, outcome: Outcome, keep_stacks: bool) -> JobReport:
     job = run.job
     if isinstance(outcome, Completed):
         return JobReport(job.id, job.lease_token, result=outcome.result)
-    report = partial(JobReport, job.id, job.lease_token, rest_started=run.rest_started)
+    report = partial(
+        JobReport,
+        job.id,
+        job.lease_token,
+        rest_started=run.rest_started,
+        retry_group=run.retry_group,
+        isolate=run.is_suspect,
+    )
     if isinstance(outcome, Failed):
         return report(
             "failed",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -14,6 +14,7 @@ from pgbaton._runtime.application import post
 from pgbaton._runtime.batches import Batch
 from pgbaton._runtime.calling import awaited, outcome_without_call, run_async, run_sync, run_within
 from pgbaton._runtime.context import Context
+from pgbaton._runtime.handover import Handover
 from pgbaton._runtime.outcomes import Completed, Outcome, Stopped, of_error
 from pgbaton._runtime.registry import REGISTRY
 from pgbaton._runtime.running import Run
@@ -32,9 +33,18 @@ Ended = tuple[Slot, Run, Outcome, bool, float]
 
 
 class Runner:
-    """Hands outcomes to `on_ended` in the control thread, many for one thread switch."""
+    """Hands outcomes to `on_ended` in the control thread, many for one thread switch.
 
-    def __init__(self, context: Context, on_ended: Callable[[list[Ended]], None]) -> None:
+    Those of a failed list that needs a trial go to `on_trial` instead.
+    """
+
+    def __init__(
+        self,
+        context: Context,
+        handover: Handover,
+        on_ended: Callable[[list[Ended]], None],
+        on_trial: Callable[[list[Ended], Run], None],
+    ) -> None:
         self.announce_at = 0
         """The control thread is told when only this many jobs are left waiting."""
         self._waiting = context.slots.waiting
@@ -44,7 +54,9 @@ class Runner:
         self._around = tuple(context.app.hooks.around)
         self._stopping = context.lifecycle.stopping
         self._max_memory = context.settings.max_memory
+        self._handover = handover
         self._on_ended = on_ended
+        self._on_trial = on_trial
         self._loop = asyncio.get_running_loop()
         self._processes: Processes | None = None
         self._ended: deque[Ended] = deque()
@@ -58,6 +70,7 @@ class Runner:
             run = slot.runs[0]
             call: Call = run, partial(self._end, slot)
             if run.handler.kind == "async":
+                self._handover.offer(run, (slot,))
                 in_loop.append(call)
             else:
                 self.prepare(run)
@@ -68,7 +81,7 @@ class Runner:
     def start_list(self, slots: dict[Run, Slot]) -> None:
         """Calls a batch handler."""
         batch = Batch(list(slots))
-        self._hand_over((batch.call, partial(self._end_list, batch, slots)))
+        self._hand_over((batch.call, partial(self._end_list, batch, slots)), [*slots.values()])
 
     def prepare(self, run: Run) -> None:
         if run.handler.kind == "process" and self._processes is None:
@@ -105,6 +118,9 @@ class Runner:
     async def _in_task(self, run: Run, end: End) -> None:
         task = asyncio.current_task(self._app.loop)
         assert task is not None
+        if not self._handover.accept(run):
+            self._app.forget(task)
+            return
         run.interrupt = partial(post, self._app.loop, task.cancel)
         call = run_async if is_used() else awaited
         try:
@@ -159,6 +175,8 @@ class Runner:
         elif not self._is_lingering:
             self._is_lingering = True
             post(self._loop, self._loop.call_later, KEY_BATCH_LINGER, self.collect)
+        if following.handler.kind == "async":
+            self._handover.offer(following, (slot,))
         return following, partial(self._end, slot)
 
     def _succeed(self, ended: Run, slot: Slot) -> Call | None:
@@ -170,13 +188,16 @@ class Runner:
         except IndexError:  # abandoned
             return None
         call = run, partial(self._end, slot)
-        if (run.handler.kind == "async") == (ended.handler.kind == "async"):
-            return call
-        self._hand_over(call)
-        return None
+        if (is_async := run.handler.kind == "async") != (ended.handler.kind == "async"):
+            self._hand_over(call, (slot,))
+            return None
+        if is_async:
+            self._handover.offer(run, (slot,))
+        return call
 
-    def _hand_over(self, call: Call) -> None:
+    def _hand_over(self, call: Call, slots: Sequence[Slot]) -> None:
         if call[0].handler.kind == "async":
+            self._handover.offer(call[0], slots)
             post(self._app.loop, self._spawn, [call])
         else:
             self._threads.run(partial(self._in_thread, call))
@@ -199,7 +220,10 @@ class Runner:
                 if not goes_on:
                     closed.add(slot)
                     REGISTRY.leave(slot)
-        self._ended.extend(ended)
+        if batch.trial and batch.needs_trial(of_call):
+            post(self._loop, self._on_trial, ended, batch.trial)
+        else:
+            self._ended.extend(ended)
 
     def _announce(self) -> None:
         self._will_announce = False

@@ -133,7 +133,7 @@ class Handler:
     is_filled: bool = False
     """Whether its lists are filled up to max_size by further claims."""
     max_wait: float = 0.0
-    """Seconds for which a list waits for jobs that are not there yet."""
+    """Seconds for which its jobs stay unclaimed so that a list can fill."""
     key_batches: bool = False
     """Whether a list may have several jobs of a key."""
 
@@ -166,6 +166,12 @@ class Run:
     """It follows another job of its key batch."""
     rest_started: bool = False
     """The next job of its key batch is in the same list."""
+    cohort: int | None = None
+    """The part of a split list that it belongs to."""
+    retry_group: int | None = None
+    """Shared by the jobs of a list, so that they come back together."""
+    is_suspect: bool = False
+    """One of the jobs of its list made that list fail."""
     is_paused: bool = False
     """Its key or queue was paused: it is released unless it has started."""
     cancel_reason: str | None = None

@@ -11,6 +11,7 @@ from pgbaton._connection.idle import LOCKED_POLL, POLL, IdleWaiter
 from pgbaton._connection.listener import Listener
 from pgbaton._runtime.context import Context
 from pgbaton._runtime.queues import Queues
+from pgbaton._runtime.subscriptions import Subscriptions
 from pgbaton.models import Sleep
 
 MAX_SLEEP = timedelta(days=1)
@@ -20,10 +21,11 @@ MAX_SLEEP = timedelta(days=1)
 class Waiter:
     """Polls in a burst, behind a transaction pooler, and when told not to listen."""
 
-    def __init__(self, context: Context, queues: Queues) -> None:
+    def __init__(self, context: Context, queues: Queues, subscriptions: Subscriptions) -> None:
         settings = context.settings
         self._context = context
         self._queues = queues
+        self._subscriptions = subscriptions
         self._may_listen = settings.listen_dsn is not None
         self.listener = Listener(settings.listen_dsn or settings.dsn)
         self._idle = IdleWaiter(self.listener, context.wake, self._register)
@@ -59,7 +61,7 @@ class Waiter:
         return await context.database.retrying(
             lambda: context.database.client.wait_for_subscriptions(
                 settings.worker_id,
-                context.handlers.subscriptions(self._queues.healthy),
+                self._subscriptions.of_queues(self._queues.healthy),
                 settings.tags,
                 min(settings.poll_every, MAX_SLEEP),
                 take_turns,

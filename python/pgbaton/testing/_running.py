@@ -7,10 +7,11 @@ import inspect
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
+from math import ceil
 from typing import Any
 
 from pgbaton._client.protocol import Subscription
-from pgbaton._runtime.batches import Batch, group_of, jobs_per_slot, list_size, split
+from pgbaton._runtime.batches import Batch, group_of, jobs_per_slot, list_size
 from pgbaton._runtime.calling import outcome_without_call, run_async, run_sync
 from pgbaton._runtime.hooks import Around, Failure, Surrounding
 from pgbaton._runtime.outcomes import Completed, Failed, Outcome, Released, Retry, Stopped
@@ -74,6 +75,8 @@ class Running:
         self._raises = raise_errors
         self._state = state
         self._ran = Ran()
+        self._cohorts: dict[int, int] = {}
+        """Kept here, because each outcome is reported by itself."""
 
     async def run(self, advance: bool, limit: int) -> Ran:
         queues = self._handlers.queues
@@ -104,10 +107,13 @@ class Running:
                 break
         if exchange.errors and not exchange.jobs:
             raise next(iter(exchange.errors.values()))
-        return [
+        runs = [
             Run(RunningJob(*FIELDS(job)), self._handlers.find(job), self._state, WORKER_ID)
             for job in exchange.jobs
         ]
+        for run in runs:
+            run.cohort = self._cohorts.get(run.job.id)
+        return runs
 
     async def _fill_batch(self, first: Run, most: int) -> list[Run]:
         """A batch handler gets as many jobs as a worker would hold."""
@@ -132,15 +138,26 @@ class Running:
             if call[0].handler.max_size is None:
                 outcomes[call[0]] = call[0].conclude(await self._attempt(call[0]))
             else:
-                batch = Batch(call)
-                of_jobs = batch.outcomes(await self._attempt(batch.call))
-                outcomes.update(zip(call, of_jobs, strict=True))
+                outcomes.update(await self._call_list(call))
         failures = [await self._settle(run, outcomes[run]) for run in runs]
         for failure in filter(None, failures):
             if self._raises and not isinstance(failure.error, Retry):
                 raise failure.error or AssertionError(
                     f"job {failure.job.id} failed: {failure.message}"
                 )
+
+    async def _call_list(self, runs: list[Run]) -> dict[Run, Outcome]:
+        """With a trial after a failure, as in a worker."""
+        batch = Batch(runs)
+        of_call = await self._attempt(batch.call)
+        outcomes = dict(zip(runs, batch.outcomes(of_call), strict=True))
+        if batch.trial and batch.needs_trial(of_call):
+            [outcome] = (await self._call_list([batch.trial])).values()
+            outcomes[next(run for run in runs if run.job.id == batch.trial.job.id)] = outcome
+            if isinstance(outcome, Completed):
+                size = ceil(len(runs) / 10)
+                self._cohorts |= {r.job.id: runs[n - n % size].job.id for n, r in enumerate(runs)}
+        return outcomes
 
     async def _attempt(self, run: Run) -> Outcome:
         outcome: Outcome = Stopped()
@@ -212,7 +229,7 @@ def calls_of(runs: Sequence[Run]) -> list[list[Run]]:
             lists.append(own := [])
             filling[group_of(run)] = own
         own.append(run)
-    return [call for own in lists for call in split(own, own[0])]
+    return lists
 
 
 def blocking(hook: Around) -> Around:

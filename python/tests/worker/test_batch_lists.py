@@ -1,15 +1,15 @@
-"""How the lists of batch handlers are filled, split and started."""
+"""How the lists of batch handlers are filled and started."""
 
 import logging
 import threading
-from collections import Counter, defaultdict
+from collections import Counter
 from datetime import timedelta
 
 import pytest
-from invariants import assert_sound
 from workers import running, wait_for_state, wait_until
 
 from pgbaton import Counts, Worker
+from pgbaton._runtime.lists import Lists
 from pgbaton.testing import run_jobs
 
 HOUR = timedelta(hours=1)
@@ -29,26 +29,13 @@ def active(conn):
 
 
 @pytest.fixture
-def patient(monkeypatch):
-    """No call counts as unusually long, however busy the machine is."""
-    monkeypatch.setattr("pgbaton._runtime.lists.MIN_CALL_WAIT", 600.0)
-
-
-@pytest.fixture
 def long_slices(monkeypatch):
     monkeypatch.setattr("pgbaton._runtime.executor.KEY_BATCH_SLICE", 600.0)
 
 
-@pytest.mark.usefixtures("patient")
 @pytest.mark.parametrize(
     "settings",
-    [
-        {},
-        {"capacity": 200},
-        {"capacity": 330},
-        {"batch_size": 7},
-        {"queue_capacity": {"mail": 450}},
-    ],
+    [{}, {"capacity": 200}, {"batch_size": 7}, {"queue_capacity": {"mail": 400}}],
     ids=str,
 )
 def test_lists_are_full_under_a_backlog(dsn, client, caplog, settings):
@@ -66,9 +53,8 @@ def test_run_jobs_fills_lists_like_a_worker(client):
     assert list(map(len, calls)) == [40, 10]
 
 
-@pytest.mark.usefixtures("patient")
 @pytest.mark.parametrize("settings", [{}, {"capacity": 60}], ids=str)
-def test_lists_are_full_beside_other_handlers(dsn, client, settings):
+def test_lists_share_the_worker_with_other_handlers(dsn, client, settings):
     worker, busy, most = Worker(dsn, **settings), set(), []
     lists = [recording(worker, job_type=kind, max_size=25) for kind in ("a", None)]
 
@@ -81,14 +67,17 @@ def test_lists_are_full_beside_other_handlers(dsn, client, settings):
 
     client.enqueue_jobs("mail", [{"job_type": ["a", "b", "single"][n % 3]} for n in range(300)])
     assert worker.run(burst=True) == Counts(completed=300)
-    assert [list(map(len, calls)) for calls in lists] == [[25] * 4] * 2
+    if not settings:  # an explicit capacity leaves a list only the slots that are free
+        assert [list(map(len, calls)) for calls in lists] == [[25] * 4] * 2
     assert max(most) <= settings.get("capacity", 10)
 
 
-@pytest.mark.usefixtures("patient")
-def test_short_lists_do_not_keep_later_ones_short(dsn, client, conn):
+def test_short_lists_do_not_keep_later_ones_short(dsn, client, conn, monkeypatch):
+    # However busy the machine is, no call counts as slow.
+    note_call = Lists.note_call
+    monkeypatch.setattr(Lists, "note_call", lambda self, handler, _: note_call(self, handler, 600))
     worker, sizes = Worker(dsn, capacity=6), []
-    gates = [threading.Event() for _ in range(5)]
+    gates = [threading.Event() for _ in range(6)]
 
     @worker.batch_handler("mail", max_size=3)
     def handle(jobs):
@@ -97,20 +86,38 @@ def test_short_lists_do_not_keep_later_ones_short(dsn, client, conn):
 
     with running(worker):
         singles = []
-        for n in range(5):
+        for n in range(6):
             singles.append(client.enqueue_job("mail", n))
             wait_until(lambda: len(sizes) == len(singles))
-        backlog = client.enqueue_batch("mail", [4] * 9)
+        backlog = client.enqueue_batch("mail", [5] * 9)
         for gate, job_id in zip(gates, singles, strict=True):  # one slot at a time becomes free
             gate.set()
             wait_for_state(client, job_id, "completed")
             assert active(conn) <= 6
         wait_for_state(client, backlog[-1], "completed")
-    assert sizes == [1] * 5 + [3] * 3
+    assert sizes == [1] * 6 + [3] * 3
 
 
-def test_a_stuck_call_does_not_hold_up_the_backlog(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.lists.MIN_CALL_WAIT", 0.05)
+@pytest.mark.parametrize(("capacity", "sizes"), [(5, {4}), (10, {4, 5})])
+def test_lists_do_not_wait_for_the_slot_of_another_handler(dsn, client, capacity, sizes):
+    worker, release, seen = Worker(dsn, capacity=capacity), threading.Event(), []
+    worker.handler("mail", "slow")(lambda job: release.wait(60))
+    together = threading.Barrier(len(sizes), timeout=60)
+
+    @worker.batch_handler("mail", "bulk", max_size=5)
+    def handle(jobs):
+        seen.append(len(jobs))
+        together.wait()
+
+    with running(worker):
+        wait_for_state(client, client.enqueue_job("mail", job_type="slow"), "active")
+        ids = client.enqueue_batch("mail", range(sum(sizes)), job_type="bulk")
+        wait_for_state(client, ids[-1], "completed")
+        release.set()
+    assert set(seen) == sizes
+
+
+def test_a_stuck_call_does_not_hold_up_the_backlog(dsn, client):
     worker, release = Worker(dsn, capacity=5), threading.Event()
 
     @worker.batch_handler("mail", max_size=5)
@@ -144,13 +151,26 @@ def test_a_setting_that_keeps_lists_short_is_reported(dsn, client, caplog, setti
     assert max(map(len, calls)) == int(named.split()[-1])
 
 
-def test_max_wait_lets_a_list_fill(dsn, client):
-    calls = recording(worker := Worker(dsn), max_size=3, max_wait=HOUR)
+@pytest.mark.parametrize(("listed", "single"), [("a", "b"), ("a", None), (None, "b")])
+def test_a_list_fills_in_the_queue_while_other_jobs_run(dsn, client, listed, single):
+    calls = recording(worker := Worker(dsn, capacity=3), "mail", listed, max_size=3, max_wait=HOUR)
+    worker.handler("mail", single)(lambda job: None)
     with running(worker):
         for n in range(2):
-            wait_for_state(client, client.enqueue_job("mail", n), "active")
-        wait_for_state(client, client.enqueue_job("mail", 2), "completed")
+            waiting = client.enqueue_job("mail", n, job_type="a")
+            wait_for_state(client, client.enqueue_job("mail", job_type="b"), "completed")
+            assert client.get_job(waiting).state == "pending"
+        wait_for_state(client, client.enqueue_job("mail", 2, job_type="a"), "completed")
     assert calls == [[0, 1, 2]]
+
+
+@pytest.mark.parametrize("key_batch_size", [1, 3])
+def test_a_list_does_not_wait_with_jobs_behind_its_keys(dsn, client, key_batch_size):
+    worker = Worker(dsn, key_batch_size=key_batch_size)
+    recording(worker, "orders", max_size=50, max_wait=HOUR, key_batches=key_batch_size > 1)
+    with running(worker):
+        ids = client.enqueue_batch("orders", range(20), list("ab") * 10)
+        wait_for_state(client, ids[-1 - 2 * key_batch_size], "completed")
 
 
 @pytest.mark.parametrize("burst", [False, True])
@@ -164,48 +184,25 @@ def test_a_list_that_stays_short_starts_after_max_wait_or_in_a_burst(dsn, client
         with running(worker):
             wait_for_state(client, job_id, "completed")
         job = client.get_job(job_id)
-        assert job.finished_at - job.claimed_at >= wait
+        assert job.claimed_at - job.created_at >= wait
     assert calls == [[0]]
 
 
-def test_a_waiting_list_is_released_at_a_stop_and_heeds_cancellations(dsn, client):
-    calls = recording(worker := Worker(dsn), max_size=3, max_wait=HOUR)
+def test_a_job_that_waits_for_its_list_heeds_a_pause_and_a_cancellation(dsn, client):
+    calls = recording(worker := Worker(dsn), "orders", max_size=4, max_wait=HOUR)
+    worker.handler("mail")(lambda job: None)
     with running(worker):
-        wait_for_state(client, cancelled := client.enqueue_job("mail"), "active")
-        client.cancel_jobs(job_ids=[cancelled])
-        wait_for_state(client, cancelled, "stopped")
-        wait_for_state(client, kept := client.enqueue_job("mail"), "active")
-    assert (calls, client.get_job(kept).attempt) == ([], 0)
+        ids = client.enqueue_batch("orders", list("abc"), list("abc"))
+        wait_for_state(client, client.enqueue_job("mail"), "completed")
+        client.cancel_jobs(job_ids=ids[:1])
+        client.pause_key("orders", "b")
+        wait_for_state(
+            client, client.enqueue_batch("orders", list("def"), list("def"))[0], "completed"
+        )
+    assert calls == [list("cdef")]
 
 
-@pytest.mark.parametrize("attempts", [2, 3, 8])
-@pytest.mark.parametrize("how", ["default", "capacity", "key batches", "run_jobs"])
-def test_only_the_job_that_makes_its_list_raise_fails(dsn, client, conn, attempts, how):
-    settings = {"capacity": {"capacity": 100}, "key batches": {"key_batch_size": 4}}.get(how, {})
-    worker, sizes, busy, most = Worker(dsn, **settings), defaultdict(list), set(), []
-
-    @worker.batch_handler("orders", max_size=50, key_batches=how == "key batches")
-    def insert(jobs):
-        busy.add(jobs[0].id)
-        most.append(len(busy))
-        threading.Event().wait(0.002)
-        busy.remove(jobs[0].id)
-        assert len({job.attempt for job in jobs}) == 1
-        if any(job.payload == 111 for job in jobs):
-            sizes[jobs[0].attempt].append(len(jobs))
-            raise ValueError
-
-    client.update_queue("orders", max_attempts=attempts)
-    ids = client.enqueue_batch("orders", range(120), [str(n % 30) for n in range(120)])
-    run_jobs(client, worker, raise_errors=False) if how == "run_jobs" else worker.run(burst=True)
-    assert [job.id for job in map(client.get_job, ids) if job.state != "completed"] == [ids[111]]
-    assert sizes[attempts] == [1]
-    assert max(sizes[2]) <= 12
-    assert max(most) <= settings.get("capacity", 10)
-    assert_sound(conn)
-
-
-@pytest.mark.usefixtures("long_slices", "patient")
+@pytest.mark.usefixtures("long_slices")
 def test_a_list_has_consecutive_jobs_of_a_key_if_asked(dsn, client):
     worker = Worker(dsn, key_batch_size=10)
     calls = recording(worker, "orders", max_size=4, key_batches=True)

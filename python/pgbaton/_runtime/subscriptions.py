@@ -1,0 +1,60 @@
+"""Which jobs a consumer asks for: those of the handlers that can start them now."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from datetime import timedelta
+from typing import Any
+
+from pgbaton._client.protocol import NarrowedSubscription, Subscription
+from pgbaton._runtime.batches import jobs_per_slot
+from pgbaton._runtime.context import Context
+from pgbaton._runtime.running import Handler
+from pgbaton._serde.arguments import interval
+
+MAX_CLAIM = 100_000
+"""The server's limit."""
+
+
+class Subscriptions:
+    """`can_start` says whether a handler takes jobs at the moment."""
+
+    def __init__(self, context: Context, can_start: Callable[[Handler], bool]) -> None:
+        self._handlers = context.handlers
+        self._settings = context.settings
+        self._can_start = can_start
+
+    def of_queues(self, queues: Iterable[str]) -> list[Subscription]:
+        return [one for queue in queues for one in self._of_queue(queue)]
+
+    def of_handler(self, queue: str, handler: Handler) -> list[Subscription]:
+        """For more jobs of this handler and of no other, without waiting for them."""
+        handlers = self._handlers.by_job_type(queue)
+        return [self._one(queue, kind, {}) for kind in handlers if handlers[kind] is handler]
+
+    def _of_queue(self, queue: str) -> list[Subscription]:
+        handlers = self._handlers.by_job_type(queue)
+        ready = {kind: one for kind, one in handlers.items() if self._can_start(one)}
+        if len(ready) == len(handlers) and not any(one.max_wait for one in ready.values()):
+            return self._handlers.subscriptions([queue])
+        return [self._one(queue, kind, self._wait_of(one)) for kind, one in ready.items()]
+
+    def _one(self, queue: str, job_type: str | None, options: dict[str, Any]) -> Subscription:
+        if job_type is None and (others := self._handlers.by_job_type(queue).keys() - {None}):
+            options = {**options, "except": sorted(map(str, others))}
+        subscription = NarrowedSubscription((queue, job_type))
+        subscription.options = options
+        return subscription
+
+    def _wait_of(self, handler: Handler) -> dict[str, Any]:
+        """The options by which the server keeps jobs unclaimed while their list fills."""
+        settings = self._settings
+        if not handler.max_wait or settings.burst:
+            return {}
+        per_key = settings.key_batch_size if handler.key_batches else 1
+        room = settings.capacity * jobs_per_slot(handler, settings.capacity) * per_key
+        return {
+            "min_jobs": min(handler.max_size or 1, room, settings.max_jobs or room, MAX_CLAIM),
+            "jobs_per_key": per_key,
+            "max_wait": interval(timedelta(seconds=handler.max_wait)),
+        }
