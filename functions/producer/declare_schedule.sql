@@ -6,9 +6,8 @@
 -- A new definition replaces the current one immediately. Any of the 19 previous definitions is restored only when the
 -- current one has not been declared for three minutes, so old workers do not undo a rolling deploy. A schedule of the
 -- same name from create_schedule takes precedence, and a pause is kept.
--- job_types: for a caller that also runs the jobs, the types that it handles in the queue, or {} for all. It then
--- enqueues only the job that it declares, at the times of the current definition. It also cancels a job of a definition
--- that is no longer in use, if that holds up the schedule's key and has failed an attempt or is of none of these types.
+-- job_types: not null for a caller that also runs the jobs; the elements do not matter. It then enqueues only the job
+-- that it declares, at the times of the current definition.
 -- Raises PB001, PB005, PB009, PB010, PB011, 22004 or 22023.
 create or replace function pgbaton.declare_schedule(
     name text,
@@ -87,7 +86,7 @@ begin
         v_schedule.job_type := job_type;
         v_schedule.tags := pgbaton._normalize_tags(tags);
         v_schedule.options := v_options;
-        return pgbaton._run_own_schedule(v_schedule, v_definition = v_schedule.definitions[1], job_types, v_now);
+        return pgbaton._run_worker_schedule(v_schedule, v_definition = v_schedule.definitions[1], v_now);
     elsif v_schedule.queue_id <> v_queue.id then
         return interval '1 minute';
     end if;

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import KW_ONLY, dataclass, field, replace
+from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime, timedelta
-from functools import partial
 from typing import Any, TypeAlias
 
 import psycopg
 
-from pgbaton._runtime.handlers import Handlers
-from pgbaton._runtime.hooks import Timer
 from pgbaton._runtime.running import current_job
 from pgbaton._serde.arguments import (
     argument,
@@ -104,41 +101,26 @@ class Declaration:
     queue: str
     schedule: Schedule
     job: Mapping[str, Any]
-    job_types: tuple[str, ...] = ()
-    """The job types that the worker handles in the queue; empty means all."""
 
     async def __call__(self, client: AsyncClient) -> float:
         when = self.schedule.when
-        declare = partial(
-            client.declare_schedule,
-            self.name,
-            self.queue,
-            when if isinstance(when, str) else f"@every {interval(when)}".replace(".000000", ""),
-            self.schedule.time_zone,
-            missed_runs=self.schedule.missed_runs,
-            **self.job,
-        )
+        cron = when if isinstance(when, str) else f"@every {interval(when)}".replace(".000000", "")
         try:
-            try:
-                wait = await declare(job_types=self.job_types)
-            except psycopg.errors.UndefinedFunction:  # the database has not been upgraded yet
-                wait = await declare()
+            wait = await client.declare_schedule(
+                self.name,
+                self.queue,
+                cron,
+                self.schedule.time_zone,
+                missed_runs=self.schedule.missed_runs,
+                job_types=(),  # enqueue only this worker's own job
+                **self.job,
+            )
         except UnknownQueue:  # the worker reports it, and waits for the queue
             return _QUEUE_POLL
         except psycopg.Error as error:
             error.add_note(f"while declaring the schedule {self.name!r}")
             raise
         return wait.total_seconds()
-
-
-def with_job_types(timers: list[Timer], handlers: Handlers) -> list[Timer]:
-    """The timers of a worker that starts, when all its handlers are known."""
-    return [
-        replace(timer, job_types=tuple(handlers.job_types(timer.queue) or ()))
-        if isinstance(timer, Declaration)
-        else timer
-        for timer in timers
-    ]
 
 
 def add_timer(

@@ -17,6 +17,7 @@ from types import ModuleType
 from typing import Any, TypeVar
 
 from pgbaton._connection.policy import Dsn, is_dsn_function
+from pgbaton._leftovers import ArgumentCheck, Code, leftover_checks
 from pgbaton._runtime.application import woken_by_signals
 from pgbaton._runtime.batches import BatchFunction
 from pgbaton._runtime.coding import Coding, Decode
@@ -48,7 +49,7 @@ from pgbaton._serde.arguments import (
 )
 from pgbaton._serde.codec import Encode, check_coder
 from pgbaton._util.signals import handling_stops
-from pgbaton.schedules import add_timer, with_job_types
+from pgbaton.schedules import add_timer
 from pgbaton.tasks import Task, can_be_found
 
 __all__ = [
@@ -204,6 +205,7 @@ class Worker:
         )
         self._handlers = Handlers()
         self._added: list[Callable[..., Any]] = []
+        self._checks: dict[int, ArgumentCheck] = {}  # by the id of a Handler
         self._hooks = Hooks()
         self._supervisor: Supervisor | None = None  # while it runs
         self._has_run = False
@@ -374,8 +376,10 @@ class Worker:
         kind = "process" if task.process else "async" if task.is_async else "thread"
         run = task.run_async if task.is_async else task.run_sync
         handler = Handler(run, kind, task.timeout, task.memory_limit, task.rules)
+        handler = self._coding.around(handler)
+        self._checks[id(handler)] = lambda job: task.arguments(job.payload, job.headers)
         for job_type in (task.name, *task.aliases):
-            self._handlers.add(task.queue, job_type, self._coding.around(handler))
+            self._handlers.add(task.queue, job_type, handler)
         for schedule in task.schedules:
             add_timer(self._hooks.timers, task.queue, schedule, task.job(**schedule.arguments))
         self._added.append(task.function)
@@ -529,7 +533,11 @@ class Worker:
         check_program()
         self._check_fork()
         settings = self._settings_of_run(dsn or self._dsn or "", burst)
-        hooks = replace(self._hooks, timers=with_job_types(self._hooks.timers, self._handlers))
+        code = Code(
+            self.worker_id, self._handlers, self._checks, self._coding, self._lifespan_state
+        )
+        timers = self._hooks.timers
+        hooks = replace(self._hooks, timers=[*leftover_checks(timers, code), *timers])
         with self._switch:
             if self._supervisor is not None:
                 raise ValueError(f"worker {self.worker_id} is already running")
@@ -545,6 +553,9 @@ class Worker:
             with self._switch:
                 self._supervisor = None
                 self._needs_restart = supervisor.needs_restart
+
+    def _lifespan_state(self) -> Any:
+        return self._supervisor and self._supervisor.consumers[0].context.app.state
 
     def stop(self, now: bool = False) -> None:
         """Stops a running worker, from any thread: it stops claiming and lets handlers finish.

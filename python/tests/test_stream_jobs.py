@@ -471,6 +471,8 @@ ENDS_NO_RUNNING_JOB = {
     "stop_waiting",
     "unregister_worker",
     "take_lease_failures",
+    "scheduled_jobs",
+    "report_leftovers",
     "update_queue",
     "wait_for_jobs",
     "wait_for_subscriptions",

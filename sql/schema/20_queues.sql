@@ -40,8 +40,8 @@ comment on column pgbaton.queue.is_paused is 'A paused queue accepts jobs, but n
 comment on column pgbaton.queue.created_at is 'When the queue was created.';
 comment on column pgbaton.queue.is_limited is 'Whether it has rows in queue_limit.';
 comment on column pgbaton.queue.is_reordered is
-'Whether an earlier setting let jobs overtake others of their key. If so, a waiting job may have a lower key_position
-than the holder.';
+'Whether an earlier setting, or the removal of a leftover, let jobs overtake others of their key. If so, a waiting job
+may have a lower key_position than the holder.';
 
 create table pgbaton.lane (
     id integer generated always as identity primary key,

@@ -90,6 +90,8 @@ def make_worker(
                 worker.handler(queue, path, timeout=task.timeout, rules=rules)(run)
             if (task.backend, task.queue_name) == (backend, queue):
                 _add_schedules(worker, task)
+        for handler in worker._handlers.of_queue(queue):
+            worker._checks[id(handler)] = ours._check_arguments
     if prepare:
         prepare(worker)
     return worker

@@ -48,7 +48,7 @@ from pgbaton.django._results import history_of, local, raised_error, stored_erro
 from pgbaton.errors import UnknownJob
 from pgbaton.models import ClaimedJob, JobAttempt, JobInfo, JobState
 from pgbaton.schedules import Schedules, schedules_of
-from pgbaton.tasks import made_of, names_for, scoped, signature_of
+from pgbaton.tasks import BadArguments, made_of, names_for, scoped, signature_of
 
 __all__ = ["PgbatonBackend", "PgbatonTask", "task"]
 
@@ -394,6 +394,17 @@ class PgbatonBackend(BaseTaskBackend):
             object.__setattr__(result, "_return_value", returned)
             self._finish(result, TaskResultStatus.SUCCESSFUL)
         return returned
+
+    def _check_arguments(self, job: ClaimedJob) -> None:
+        """Raises BadArguments if this release has no such task, or it does not take the payload."""
+        if _is_unknown(job.job_type):
+            raise BadArguments(f"this release has no task {job.job_type}")
+        task = self._task(job.job_type)
+        context = [None] * task.takes_context
+        try:
+            signature_of(task.func).bind(*context, *job.payload["args"], **job.payload["kwargs"])
+        except TypeError as error:
+            raise BadArguments(f"{job.job_type}: {error}") from error
 
     def _on_failed_for_good(self, failure: Failure) -> None:
         """The server decides what is final, also after a timeout or a lost lease."""

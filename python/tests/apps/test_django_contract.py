@@ -4,11 +4,11 @@ import importlib
 import pickle
 import sys
 from dataclasses import fields
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import psycopg
 import pytest
-from internals import age_schedules
+from internals import age_leftovers, age_schedules
 
 from pgbaton import Client, Fail, UnknownQueue
 
@@ -213,3 +213,21 @@ def test_a_periodic_task(periodic, shop):
     [schedule] = Client(connection=shop).list_schedules()
     assert schedule.name == "default/shop.periodic.report"
     assert periodic.report.get_result(str(schedule.last_job_id)).return_value == "eu 01-01 00:00"
+
+
+@pytest.mark.parametrize(
+    ("name", "kwargs", "is_removed"),
+    [("report", {"shop": "us"}, False), ("report", {"full": True}, True), ("gone", {}, True)],
+)
+def test_only_a_run_that_does_not_fit_is_a_leftover(periodic, shop, name, kwargs, is_removed):
+    client, schedule = Client(connection=shop), "default/shop.periodic.report"
+    client.update_queue("default", policy="exclusive")
+    call = {"job_type": f"shop.periodic.{name}", "payload": {"args": [], "kwargs": kwargs}}
+    client.declare_schedule(schedule, "default", "@yearly", **call)
+    job_id = client.run_schedule(schedule)
+    client.reschedule_job("default", job_id, datetime.now(UTC) + timedelta(hours=1))
+    burst()
+    age_leftovers(shop, "1 day")
+    age_schedules(shop, "3 years")
+    assert burst().completed == is_removed
+    assert client.get_job(job_id).state == ("failed" if is_removed else "pending")

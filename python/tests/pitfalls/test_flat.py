@@ -419,6 +419,8 @@ NOT_COUNTED = {
     "wait_for_subscriptions": "wait_for_jobs with another filter",
     "declare_schedule": "once a minute, and at the times of its schedule",
     "take_lease_failures": "once a minute",
+    "scheduled_jobs": "three times a minute",
+    "report_leftovers": "three times a minute",
     "report_crash": "once for each crash",
     "isolate_jobs": "once for each crash",
     "isolated_jobs": "reads what claimed_jobs reads, and nothing without suspects",

@@ -184,6 +184,8 @@ WORKING: dict[str, Callable[[Stranger], None]] = {
         " pgbaton.stop_job_with_retry(%(job)s, 'no', %(token)s)"
     ),
     "unregister_worker": simply("select pgbaton.unregister_worker(%(worker)s)"),
+    "scheduled_jobs": simply("select from pgbaton.scheduled_jobs('q', %(key)s)"),
+    "report_leftovers": simply("select pgbaton.report_leftovers('q', '{}', '{}', %(key)s)"),
     "take_lease_failures": simply("select from pgbaton.take_lease_failures()"),
     "report_and_claim": simply(
         "select from pgbaton.report_and_claim("

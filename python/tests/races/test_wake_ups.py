@@ -40,6 +40,7 @@ NEVER = {
     "test_dropping_a_queue_wakes": "drop_queue",
     "leases only: test_a_shorter_lease_wakes": "update_queue",
     "it enqueues as run_schedule does, which is tried": "declare_schedule",
+    "it passes the baton as fail_job and skip_job do, which are tried": "report_leftovers",
     "limits, in test_limits.py": "set_queue_limits",
     "it was claimable before: test_a_job_that_changes_its_lane_is_not_missed": "change_priority",
     "test_order_that_is_given_up_wakes, since it waits for open producers": "set_fifo_mode",

@@ -1,11 +1,13 @@
 """Workers run the schedules that tasks declare."""
 
+from contextlib import nullcontext
 from datetime import timedelta
 from queue import SimpleQueue
 
 import psycopg
 import pytest
-from workers import running, wait_for_state
+from internals import age_leftovers, reported_leftovers
+from workers import running, wait_for_state, wait_until
 
 from pgbaton import Schedule, Worker, scheduled_at, task
 
@@ -41,25 +43,134 @@ def test_an_old_worker_that_restarts_keeps_the_new_schedule(dsn, client):
     assert [one.cron for one in client.list_schedules()] == ["@yearly"]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("change", ["argument", "name"])
-def test_a_rollback_goes_on_despite_a_leftover_job(dsn, client, change):
+@pytest.fixture
+def conn(dsn):
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        yield conn
+
+
+def periodic(function, **options):
+    schedule = Schedule("@yearly", name="s")
+    return task("orders", "sync", key=lambda: "k", schedule=schedule, **options)(function)
+
+
+def takes_rows(rows: int = 1):
+    pass
+
+
+def failed_run(client, payload, job_type="sync"):
+    """A dead letter of another release, which holds the key while a job waits."""
+    client.declare_schedule(
+        "s", "orders", "@yearly", singleton_key="k", payload=payload, job_type=job_type
+    )
+    job_id = client.run_schedule("s")
+    [job] = client.claim_job_batch("other", ["orders"])
+    client.fail_job(job_id, "no", lease_token=job.lease_token, retryable=False)
+    client.enqueue_job("orders", singleton_key="k", job_type="sync")
+    return job_id
+
+
+def removes(worker, client, conn):
+    """Whether the worker frees the key, given enough time."""
+    worker.run(burst=True)
+    assert client.blocked_keys("orders")
+    age_leftovers(conn, "1 day")
+    worker.run(burst=True)
+    return not client.blocked_keys("orders")
+
+
+@pytest.mark.parametrize(
+    ("change", "reason"),
+    [({"payload": {"full": True}}, "takes no argument 'full'"), ({"job_type": "new"}, "'new'")],
+)
+def test_a_rollback_goes_on_despite_a_leftover_job(
+    dsn, client, conn, monkeypatch, caplog, change, reason
+):
+    monkeypatch.setattr("pgbaton._leftovers.CHECK_SECONDS", 0.05)
     seen = SimpleQueue()
 
     @task("orders", "sync", key=lambda: "k", schedule=Schedule(SECOND, name="s"))
     def first():
         seen.put(scheduled_at())
 
-    newer = {"payload": {"full": True}} if change == "argument" else {"job_type": "renamed"}
     worker_of(dsn, first).run(burst=True)
-    client.declare_schedule("s", "orders", "@every 1s", **{**first.job(), **newer})
+    newer = {**first.job(), "retry_delay": timedelta(hours=1), **change}
+    client.declare_schedule("s", "orders", "@every 1s", **newer)
     leftover = client.run_schedule("s")
     with running(worker_of(dsn, first)):
-        wait_for_state(client, leftover, "stopped", "unscheduled", "failed")
+        wait_until(lambda: reported_leftovers(conn))
+        age_leftovers(conn, "1 day")
+        wait_for_state(client, leftover, "failed")
         since = client.get_job(leftover).created_at
         while seen.get(timeout=60) < since:
             pass
+        [record] = wait_until(
+            lambda: [r for r in caplog.records if getattr(r, "pgbaton_event", "") == "leftover"]
+        )
     assert client.blocked_keys("orders") == []
+    assert (record.levelname, record.job_id) == ("WARNING", leftover)
+    assert "schedule 's'" in record.getMessage()
+    assert reason in record.getMessage()
+
+
+@pytest.mark.parametrize(
+    ("payload", "job_type", "is_removed"),
+    [
+        ({"rows": 5000}, "sync", False),
+        ({"rows": 5000}, "earlier", False),
+        ({"rows": "all"}, "sync", True),
+        ({"full": True}, "earlier", True),
+        ([], "sync", True),
+        ({}, "unknown", True),
+    ],
+)
+def test_only_a_run_that_does_not_fit_is_removed(dsn, client, conn, payload, job_type, is_removed):
+    failed_run(client, payload, job_type)
+    worker = worker_of(dsn, periodic(takes_rows, aliases=["earlier"]))
+    assert removes(worker, client, conn) == is_removed
+
+
+@pytest.mark.parametrize("register", [Worker.handler, Worker.batch_handler])
+@pytest.mark.parametrize("job_type", ["other", None])
+def test_a_plain_handler_takes_any_payload(dsn, client, conn, register, job_type):
+    failed_run(client, {"full": True}, "other")
+    worker = worker_of(dsn, periodic(takes_rows))
+    register(worker, "orders", job_type)(lambda job: None)
+    assert not removes(worker, client, conn)
+
+
+@pytest.mark.parametrize(
+    ("decoded", "is_removed"), [({"rows": 1}, False), ({"full": 1}, True), (OSError(), False)]
+)
+def test_the_decoded_payload_is_what_must_fit(dsn, client, conn, decoded, is_removed):
+    def decode(job):
+        if job.payload and isinstance(job.state, Exception):
+            raise job.state
+        return job.state if job.payload else {}
+
+    failed_run(client, {"sealed": "x"})
+    worker = Worker(dsn, decode=decode)
+    worker.add(periodic(takes_rows))
+    worker.lifespan(lambda: nullcontext(decoded))
+    assert removes(worker, client, conn) == is_removed
+
+
+def test_an_old_worker_leaves_a_run_to_new_workers(dsn, client, conn):
+    failed_run(client, {"rows": 5})
+    old, new = worker_of(dsn, periodic(lambda: None)), worker_of(dsn, periodic(takes_rows))
+    old.run(burst=True)
+    age_leftovers(conn, "1 day")
+    new.run(burst=True)
+    old.run(burst=True)
+    assert client.blocked_keys("orders")
+
+
+def test_a_removed_run_can_be_retried_by_a_later_release(dsn, client, conn):
+    job_id = failed_run(client, {"rows": 5})
+    assert removes(worker_of(dsn, periodic(lambda: None)), client, conn)
+    client.retry_job("orders", job_id)
+    worker_of(dsn, periodic(takes_rows)).run(burst=True)
+    assert client.get_job(job_id).state == "completed"
 
 
 def test_a_leftover_job_runs_under_an_alias(dsn, client):
@@ -70,22 +181,6 @@ def test_a_leftover_job_runs_under_an_alias(dsn, client):
     renamed = task("orders", "new", aliases=["old"], key=lambda: "k", schedule=schedule)
     assert worker_of(dsn, renamed(lambda: None)).run(burst=True).completed == 2
     assert client.get_job(leftover).state == "completed"
-
-
-def test_a_database_without_job_types_still_gets_the_schedule(own_dsn):
-    with psycopg.connect(own_dsn, autocommit=True) as conn:
-        conn.execute("""
-            select pgbaton.create_queue('mail');
-            drop function pgbaton.declare_schedule;
-            create table declared (name text);
-            create function pgbaton.declare_schedule(
-                name text, queue text, cron text, time_zone text, payload jsonb, job_type text,
-                missed_runs text
-            ) returns interval language sql
-            as 'insert into public.declared values (name) returning interval ''1 minute'' '
-        """)
-        worker_of(own_dsn, task("mail", "t", schedule="@daily")(lambda: None)).run(burst=True)
-        assert conn.execute("table declared").fetchall() == [("mail/t",)]
 
 
 @pytest.mark.parametrize(

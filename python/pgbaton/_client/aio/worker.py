@@ -394,6 +394,68 @@ class WorkerCalls(Caller):
             tags=texts(tags),
         )
 
+    async def scheduled_jobs(
+        self, queue: str, singleton_key: str | None = None
+    ) -> list[ClaimedJob]:
+        """The jobs that a schedule enqueued and that occupy a key or wait for it.
+
+        Workers call it for periodic tasks, to find the jobs for `report_leftovers`.
+
+        Args:
+            queue (str): the queue of the task.
+            singleton_key (str): the key of the task; default none.
+
+        Returns:
+            list[ClaimedJob]: those among the key's first 100 jobs. Nothing is leased.
+
+        Raises:
+            UnknownQueue: the queue does not exist.
+        """
+        return await self._rows(
+            ClaimedJob, "scheduled_jobs", {"queue": text(queue)}, singleton_key=text(singleton_key)
+        )
+
+    async def report_leftovers(
+        self,
+        queue: str,
+        job_ids: Iterable[int],
+        error_messages: Iterable[str],
+        singleton_key: str | None = None,
+        job_types: Iterable[str] | None = None,
+    ) -> list[int]:
+        """Reports which of the `scheduled_jobs` of a key the caller cannot run.
+
+        A job that holds up a schedule becomes a dead letter that frees its key, once callers have
+        reported it for the queue's lease plus two minutes and none could run it.
+
+        Args:
+            queue (str): the queue of the task.
+            job_ids (Iterable[int]): the jobs whose type or payload does not fit the caller's code.
+                It can run all others.
+            error_messages (Iterable[str]): the reason for each.
+            singleton_key (str): the key of the task; default none.
+            job_types (Iterable[str]): those that the caller handles in the queue; default all.
+
+        Returns:
+            list[int]: ids of the jobs that this call removed from the key.
+
+        Raises:
+            UnknownQueue: the queue does not exist.
+            psycopg.errors.ArraySubscriptError: the lists differ in length.
+            psycopg.errors.InvalidParameterValue: a message is empty.
+        """
+        return await self._value(
+            list,
+            "report_leftovers",
+            {
+                "queue": text(queue),
+                "job_ids": integers(job_ids),
+                "error_messages": texts(error_messages),
+            },
+            singleton_key=text(singleton_key),
+            job_types=texts(job_types),
+        )
+
     async def parent_outcomes(
         self, job_id: int, lease_token: int | None = None
     ) -> list[JobOutcome]:

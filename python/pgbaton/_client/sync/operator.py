@@ -717,9 +717,9 @@ class OperatorCalls(Caller):
             backoff_schedule (Iterable[timedelta]): for each job; default the queue's.
             keys_if_undelivered (Iterable[Iterable[str]]): for each job; default none.
             headers (Mapping[str, str]): for each job; default none.
-            job_types (Iterable[str]): the types that the caller runs in the queue, empty for all.
-                Then it enqueues only its own job, and cancels jobs of earlier definitions that
-                hold up the key. Default none: it enqueues the job of the current definition.
+            job_types (Iterable[str]): any list, even an empty one, says that the caller also runs
+                the jobs. Then it enqueues only its own job. Default none: it enqueues the job of
+                the current definition.
 
         Returns:
             timedelta: how long to wait before the next call, at most a minute.

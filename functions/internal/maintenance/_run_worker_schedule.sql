@@ -1,17 +1,13 @@
 -- _run_declared_schedule for a worker that also runs the jobs. The times are those of the current definition.
 -- own: the locked schedule with the job that this worker declares, which is stored before anything is enqueued.
 -- is_current: whether this worker declares the current definition.
-create or replace function pgbaton._run_own_schedule(
-    own pgbaton.schedule, is_current boolean, job_types text[], at timestamptz
-)
+create or replace function pgbaton._run_worker_schedule(own pgbaton.schedule, is_current boolean, at timestamptz)
 returns interval
 language plpgsql volatile
 as $$
 declare
     -- The workers of the current definition get the first chance.
     v_delay constant interval := case when is_current then interval '0' else interval '0.5 seconds' end;
-    v_has_leftovers boolean;
-    v_wait interval;
 begin
     if own.is_paused then
         return pgbaton._run_declared_schedule(own, at);
@@ -24,8 +20,6 @@ begin
     where s.name = own.name
         and (s.queue_id, s.payload, s.priority, s.singleton_key, s.job_type, s.tags, s.options) is distinct from
         (own.queue_id, own.payload, own.priority, own.singleton_key, own.job_type, own.tags, own.options);
-    v_has_leftovers := pgbaton._cancel_leftovers(own, job_types, at);
-    v_wait := pgbaton._run_declared_schedule(own, at) + v_delay;
-    return least(v_wait, case when v_has_leftovers then interval '1 second' else interval '1 minute' end);
+    return least(pgbaton._run_declared_schedule(own, at) + v_delay, '1 minute');
 end;
 $$;

@@ -1,0 +1,33 @@
+-- The jobs that a schedule enqueued, among the first 100 that occupy a key or wait for it. The empty key stands for
+-- none.
+create or replace function pgbaton._scheduled_jobs(queue_id integer, singleton_key text)
+returns table (job pgbaton.job, span pgbaton.span, lane pgbaton.lane)
+language plpgsql stable
+as $$
+begin
+    return query
+    with spans as (
+        select s as span from only pgbaton.span as s
+        where s.queue_id = _scheduled_jobs.queue_id and s.singleton_key = _scheduled_jobs.singleton_key
+            and s.slot is not null
+        union all
+        (
+            select s from only pgbaton.span as s
+            where s.queue_id = _scheduled_jobs.queue_id and s.singleton_key = _scheduled_jobs.singleton_key
+                and s.state = 'waiting' and (s.slot is null) is true
+            order by s.key_position
+            limit 100
+        )
+    ), ids as (
+        select g.id, s.span from spans as s
+        cross join lateral generate_series((s.span).lo, (s.span).hi) as g (id)
+        order by (s.span).slot is null, (s.span).key_position, g.id
+        limit 100
+    )
+    select j.job, i.span, l.lane
+    from ids as i
+    cross join lateral (select n from pgbaton.job as n where n.id = i.id offset 0) as j (job)
+    cross join lateral (select n from pgbaton.lane as n where n.id = (i.span).lane_id offset 0) as l (lane)
+    where ((j.job).options).headers ? 'pgbaton-scheduled-at';
+end;
+$$;
