@@ -6,10 +6,10 @@ import asyncio
 import logging
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import TypeAlias
 
 from pgbaton._runtime.coding import Coding
-from pgbaton._runtime.events import EventLog
+from pgbaton._runtime.context import Context
 from pgbaton._runtime.handlers import Handlers
 from pgbaton._runtime.hooks import Timer
 from pgbaton._runtime.outcomes import cleaned
@@ -21,6 +21,8 @@ from pgbaton.schedules import Declaration
 from pgbaton.tasks import BadArguments
 
 CHECK_SECONDS = 20.0
+RECHECK_SECONDS = 2.0
+"""While a job does not fit."""
 
 ArgumentCheck: TypeAlias = Callable[[RunningJob], object]
 """Raises BadArguments if a job does not fit the task that it names."""
@@ -30,13 +32,12 @@ ArgumentCheck: TypeAlias = Callable[[RunningJob], object]
 class Code:
     """What a worker can run."""
 
-    worker_id: str
     handlers: Handlers
     checks: Mapping[int, ArgumentCheck]
     """By the id of a handler. One without a check takes any payload."""
     coding: Coding
-    state: Callable[[], Any]
-    """Returns what the lifespan yielded."""
+    context: Callable[[], Context]
+    """That of the worker's first consumer, once it runs."""
 
     def misfits(self, jobs: Iterable[ClaimedJob]) -> dict[int, str]:
         """The reasons, by job id, why jobs certainly do not fit."""
@@ -49,7 +50,8 @@ class Code:
         handler = self.handlers.find(job)
         if (check := self.checks.get(id(handler))) is None:
             return None
-        run = Run(RunningJob(*FIELDS(job)), handler, self.state(), self.worker_id)
+        context = self.context()
+        run = Run(RunningJob(*FIELDS(job)), handler, context.app.state, context.settings.worker_id)
         try:
             with self.coding.decoded(run.job):
                 check(run.job)
@@ -60,7 +62,7 @@ class Code:
         return None
 
 
-@dataclass(frozen=True)
+@dataclass
 class LeftoverCheck:
     """A worker's timer for the key of a periodic task. The server decides what is removed."""
 
@@ -69,30 +71,41 @@ class LeftoverCheck:
     schedules: str
     """The names of the schedules that use the key."""
     code: Code
+    has_reported: bool = False
+    """From its first report on, the server keeps each job that the worker has not named."""
 
     async def __call__(self, client: AsyncClient) -> float:
         try:
-            if jobs := await client.scheduled_jobs(self.queue, self.key):
-                await self._report(client, jobs)
+            jobs = await client.scheduled_jobs(self.queue, self.key)
+            if (jobs or not self.has_reported) and await self._report(client, jobs):
+                return RECHECK_SECONDS
         except (NotPermitted, UnknownQueue):  # claims report these
             pass
         return CHECK_SECONDS
 
-    async def _report(self, client: AsyncClient, jobs: list[ClaimedJob]) -> None:
+    async def _report(self, client: AsyncClient, jobs: list[ClaimedJob]) -> bool:
+        """Returns whether a job does not fit."""
         # Decoding is application code, which must not delay the renewal of leases.
-        reasons = await asyncio.to_thread(self.code.misfits, jobs)
+        reasons = await asyncio.to_thread(self.code.misfits, jobs) if jobs else {}
         messages = {
             job_id: f"it held up the schedule {self.schedules} and no worker could run it: {reason}"
             for job_id, reason in reasons.items()
         }
-        job_types = self.code.handlers.job_types(self.queue)
+        context, job_types = self.code.context(), self.code.handlers.job_types(self.queue)
         removed = await client.report_leftovers(
-            self.queue, list(messages), list(messages.values()), self.key, job_types
+            context.settings.worker_id,
+            self.queue,
+            messages.keys(),
+            messages.values(),
+            self.key,
+            job_types,
         )
+        self.has_reported = True
         for job in jobs:
             if job.id in removed:
                 message = f"is now a dead letter that does not hold its key: {messages[job.id]}"
-                EventLog(self.code.worker_id).job(logging.WARNING, "leftover", job, message)
+                context.log.job(logging.WARNING, "leftover", job, message)
+        return bool(reasons)
 
 
 def leftover_checks(timers: Iterable[Timer], code: Code) -> list[Timer]:

@@ -534,7 +534,7 @@ class Worker:
         self._check_fork()
         settings = self._settings_of_run(dsn or self._dsn or "", burst)
         code = Code(
-            self.worker_id, self._handlers, self._checks, self._coding, self._lifespan_state
+            self._handlers, self._checks, self._coding, lambda: supervisor.consumers[0].context
         )
         timers = self._hooks.timers
         hooks = replace(self._hooks, timers=[*leftover_checks(timers, code), *timers])
@@ -553,9 +553,6 @@ class Worker:
             with self._switch:
                 self._supervisor = None
                 self._needs_restart = supervisor.needs_restart
-
-    def _lifespan_state(self) -> Any:
-        return self._supervisor and self._supervisor.consumers[0].context.app.state
 
     def stop(self, now: bool = False) -> None:
         """Stops a running worker, from any thread: it stops claiming and lets handlers finish.

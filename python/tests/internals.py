@@ -151,20 +151,9 @@ def age_schedules(conn, by: str) -> None:
     conn.execute("update pgbaton.schedule set next_run_at = next_run_at - %s::interval", [by])
 
 
-def age_leftovers(conn, by: str) -> None:
-    """As if the reports on each leftover had begun, and the schedules been confirmed, earlier."""
-    conn.execute("update pgbaton.schedule set declared_at = declared_at - %s::interval", [by])
-    conn.execute(
-        "update pgbaton.upkeep_failure set failed_since = failed_since - %s::interval"
-        " where code = 'leftover'",
-        [by],
-    )
-
-
-def reported_leftovers(conn) -> int:
-    """The number of jobs that a worker has reported as leftovers, and none has objected to."""
-    query = "select count(*) from pgbaton.upkeep_failure where code = 'leftover'"
-    return conn.execute(query).fetchone()[0]
+def age_stopped_workers(conn, by: str) -> None:
+    """As if the workers with periodic tasks that have stopped had done so earlier."""
+    conn.execute("update pgbaton.leftover_report set stopped_at = stopped_at - %s::interval", [by])
 
 
 def age_heartbeats(conn, workers: list[str], by: str) -> None:

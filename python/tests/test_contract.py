@@ -447,7 +447,7 @@ def work(client: Client) -> None:
     assert not client.unregister_worker("gone")
     assert client.take_lease_failures(["orders"], ["none"], ["none"]) == []
     assert client.scheduled_jobs("orders", "none") == []
-    assert client.report_leftovers("orders", [1], ["no"], "none", ["none"]) == []
+    assert client.report_leftovers("w", "orders", [1], ["no"], "none", ["none"]) == []
     assert client.run_maintenance()["recovered"] == 0
     done = client.run_maintenance(once_a_minute=True)
     assert "recovered" in done or done == {"skipped": "it was done in this minute"}

@@ -67,3 +67,24 @@ create type pgbaton.schedule_info as (
 );
 comment on type pgbaton.schedule_info is
 'A schedule: what it enqueues, its next run and the result of its last run.';
+
+create table pgbaton.leftover_report (
+    queue_id integer not null,
+    singleton_key text not null,
+    worker_id text not null,
+    job_ids bigint[] not null,
+    reported_at timestamptz not null,
+    reporting_since timestamptz not null,
+    stopped_at timestamptz,
+    constraint leftover_report_pkey primary key (queue_id, singleton_key, worker_id)
+);
+comment on table pgbaton.leftover_report is
+'The latest call of report_leftovers by each worker for the key of a periodic task. Later calls for that key delete the
+rows of workers that have stopped.';
+comment on column pgbaton.leftover_report.queue_id is 'The queue of the task.';
+comment on column pgbaton.leftover_report.singleton_key is 'Its key; empty for none.';
+comment on column pgbaton.leftover_report.worker_id is 'The worker.';
+comment on column pgbaton.leftover_report.job_ids is 'The jobs that it cannot run. It may be able to run any other.';
+comment on column pgbaton.leftover_report.reported_at is 'When it last reported.';
+comment on column pgbaton.leftover_report.reporting_since is 'Since when it has reported at least once a minute.';
+comment on column pgbaton.leftover_report.stopped_at is 'When another worker first found it unregistered.';

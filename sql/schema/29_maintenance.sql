@@ -21,13 +21,12 @@ create table pgbaton.upkeep_failure (
 );
 comment on table pgbaton.upkeep_failure is
 'Maintenance steps that are failing, for health(). A row is deleted when its step succeeds, or twelve
-minutes after a single job, key or lane last failed. Also the jobs that workers report as leftovers, until a worker can
-run them or they end; health() ignores those.';
+minutes after a single job, key or lane last failed.';
 comment on column pgbaton.upkeep_failure.name is
 'The step and, in quotes if known, what it failed on: a job, key, schedule or lane.';
 comment on column pgbaton.upkeep_failure.failed_since is 'When it first failed.';
 comment on column pgbaton.upkeep_failure.failed_at is 'When it last failed.';
-comment on column pgbaton.upkeep_failure.code is 'SQLSTATE of the last error, or leftover.';
+comment on column pgbaton.upkeep_failure.code is 'SQLSTATE of the last error.';
 comment on column pgbaton.upkeep_failure.message is 'The last error.';
 
 create type pgbaton.health_check as (

@@ -17,7 +17,6 @@ as $$
             e.*, row_number() over (order by e.since, e.name) as rank, split_part(e.name, ' "', 1) as step
         from (
             select u.name, u.failed_since as since, u.code, u.message from pgbaton.upkeep_failure as u
-            where u.code <> 'leftover'  -- normal during a deployment
             union all
             -- A schedule whose job was refused by its queue. It tries again at its next run.
             select format('schedule "%s"', s.name), coalesce(s.last_run_at, s.created_at), 'refused:', s.last_error

@@ -1,5 +1,5 @@
 -- Makes a job that is not running a dead letter that does not hold its key. Returns false, and changes nothing, if the
--- job is running or has ended, or if a lock is not free within 200 ms.
+-- job is running or has left its key, or if a lock is not free within 200 ms.
 create or replace function pgbaton._fail_leftover(
     queue pgbaton.queue, singleton_key text, job_id bigint, message text
 )
@@ -11,6 +11,9 @@ declare
     v_spans pgbaton.span[];
 begin
     perform pgbaton._lock_keys(queue.id, array[singleton_key]);
+    if (pgbaton._live_span(job_id)).slot is null then  -- another worker was faster
+        return false;
+    end if;
     v_spans := pgbaton._detach_jobs(
         array[job_id], array['waiting', 'pending', 'retry', 'unknown_retry', 'failed']::pgbaton.job_state[]
     );

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 
 import psycopg
 import pytest
-from internals import age_leftovers, age_schedules
+from internals import age_schedules, age_stopped_workers
 
 from pgbaton import Client, Fail, UnknownQueue
 
@@ -227,7 +227,7 @@ def test_only_a_run_that_does_not_fit_is_a_leftover(periodic, shop, name, kwargs
     job_id = client.run_schedule(schedule)
     client.reschedule_job("default", job_id, datetime.now(UTC) + timedelta(hours=1))
     burst()
-    age_leftovers(shop, "1 day")
+    age_stopped_workers(shop, "1 day")
     age_schedules(shop, "3 years")
     assert burst().completed == is_removed
     assert client.get_job(job_id).state == ("failed" if is_removed else "pending")

@@ -3,7 +3,6 @@
 from datetime import timedelta
 
 import pytest
-from internals import reported_leftovers
 from invariants import assert_sound
 
 DECLARE = "select pgbaton.declare_schedule('s', 'q', '@every 10s', singleton_key => 'k')"
@@ -40,8 +39,7 @@ def test_a_due_time_gets_one_job(db, open_session, clock, end):
     assert db.one(COUNT) == 1
 
 
-REPORT = "select pgbaton.report_leftovers('q', array[%s::bigint], '{unfit}', 'k', '{new}')"
-CAN_RUN = "select pgbaton.report_leftovers('q', '{}', '{}', 'k')"
+REPORT = "select pgbaton.report_leftovers('w', 'q', array[%s::bigint], '{unfit}', 'k', '{new}')"
 STATE = "select state::text from pgbaton.get_job(%s)"
 
 
@@ -52,9 +50,6 @@ def leftover(db, clock):
     db.one(declare, "old")
     job = db.one("select pgbaton.run_schedule('s')")
     db.one(declare, "new")
-    for _ in range(7):
-        assert db.one(REPORT, job) == []
-        clock.advance("1 minute")
     return job
 
 
@@ -75,19 +70,10 @@ def test_a_leftover_job_that_is_in_use_is_left_for_the_next_call(db, open_sessio
     assert db.one(STATE, leftover) == ("active" if rival == "claim" else "failed")
 
 
-def test_a_worker_that_can_run_the_job_wins_if_it_reports_first(db, open_session, leftover):
-    db.begin()
-    db.one(CAN_RUN)
-    old = open_session().start(REPORT, leftover).until_blocked(db)
-    db.commit()
-    assert old.one() == []
-    assert db.one(STATE, leftover) == "pending"
-
-
 def test_only_one_of_two_workers_removes_a_leftover(db, open_session, leftover):
     db.begin()
     assert db.one(REPORT, leftover) == [leftover]
-    second = open_session().start(REPORT, leftover).until_blocked(db)
+    second = open_session().start(REPORT.replace("'w'", "'other'"), leftover)
     db.commit()
     assert second.one() == []
 
@@ -102,26 +88,17 @@ def test_removal_and_retry_leave_the_key_sound(db, clock, policy, has_failed):
         db.rows("select pgbaton.fail_job(%s, 'no', %s)", first, db.claim("q")[first])
     db.one("select pgbaton.run_schedule('s')")
     report = (
-        "select pgbaton.report_leftovers('q', array_agg(id), array_agg('unfit'::text), 'k')"
+        "select pgbaton.report_leftovers('w', 'q', array_agg(id), array_agg('unfit'::text), 'k')"
         " from pgbaton.scheduled_jobs('q', 'k')"
     )
-    for _ in range(7):
-        assert db.one(report) == []
-        clock.advance("1 minute")
+    assert db.one(report) == []
+    clock.advance("4 minutes")  # the schedule is no longer in use
     removed = db.one(report)
     assert removed
     assert_sound(db.conn)
     db.rows("select pgbaton.retry_job('q', %s)", removed[0])
     assert_sound(db.conn)
     assert list(db.claim("q")) == removed[:1]
-
-
-def test_maintenance_forgets_the_reports_on_a_job_that_has_ended(db, leftover):
-    db.one("select pgbaton.run_maintenance()")
-    assert reported_leftovers(db.conn) == 1
-    db.complete(db.claim("q"))
-    db.one("select pgbaton.run_maintenance()")
-    assert reported_leftovers(db.conn) == 0
 
 
 def test_an_open_producer_of_the_key_only_delays_it(db, open_session, clock):

@@ -185,7 +185,9 @@ WORKING: dict[str, Callable[[Stranger], None]] = {
     ),
     "unregister_worker": simply("select pgbaton.unregister_worker(%(worker)s)"),
     "scheduled_jobs": simply("select from pgbaton.scheduled_jobs('q', %(key)s)"),
-    "report_leftovers": simply("select pgbaton.report_leftovers('q', '{}', '{}', %(key)s)"),
+    "report_leftovers": simply(
+        "select pgbaton.report_leftovers(%(worker)s, 'q', '{}', '{}', %(key)s)"
+    ),
     "take_lease_failures": simply("select from pgbaton.take_lease_failures()"),
     "report_and_claim": simply(
         "select from pgbaton.report_and_claim("

@@ -6,7 +6,7 @@ from queue import SimpleQueue
 
 import psycopg
 import pytest
-from internals import age_leftovers, reported_leftovers
+from internals import age_stopped_workers
 from workers import running, wait_for_state, wait_until
 
 from pgbaton import Schedule, Worker, scheduled_at, task
@@ -72,10 +72,9 @@ def failed_run(client, payload, job_type="sync"):
 
 def removes(worker, client, conn):
     """Whether the worker frees the key, given enough time."""
-    worker.run(burst=True)
-    assert client.blocked_keys("orders")
-    age_leftovers(conn, "1 day")
-    worker.run(burst=True)
+    for _ in range(2):  # the first run replaces the definition
+        worker.run(burst=True)
+        age_stopped_workers(conn, "1 day")
     return not client.blocked_keys("orders")
 
 
@@ -86,7 +85,7 @@ def removes(worker, client, conn):
 def test_a_rollback_goes_on_despite_a_leftover_job(
     dsn, client, conn, monkeypatch, caplog, change, reason
 ):
-    monkeypatch.setattr("pgbaton._leftovers.CHECK_SECONDS", 0.05)
+    monkeypatch.setattr("pgbaton._leftovers.RECHECK_SECONDS", 0.05)
     seen = SimpleQueue()
 
     @task("orders", "sync", key=lambda: "k", schedule=Schedule(SECOND, name="s"))
@@ -98,9 +97,9 @@ def test_a_rollback_goes_on_despite_a_leftover_job(
     client.declare_schedule("s", "orders", "@every 1s", **newer)
     leftover = client.run_schedule("s")
     with running(worker_of(dsn, first)):
-        wait_until(lambda: reported_leftovers(conn))
-        age_leftovers(conn, "1 day")
-        wait_for_state(client, leftover, "failed")
+        wait_until(
+            lambda: age_stopped_workers(conn, "1 day") or client.get_job(leftover).state == "failed"
+        )
         since = client.get_job(leftover).created_at
         while seen.get(timeout=60) < since:
             pass
@@ -155,14 +154,16 @@ def test_the_decoded_payload_is_what_must_fit(dsn, client, conn, decoded, is_rem
     assert removes(worker, client, conn) == is_removed
 
 
-def test_an_old_worker_leaves_a_run_to_new_workers(dsn, client, conn):
+def test_an_old_worker_leaves_a_run_to_new_workers_until_they_stop(dsn, client, conn):
     failed_run(client, {"rows": 5})
     old, new = worker_of(dsn, periodic(lambda: None)), worker_of(dsn, periodic(takes_rows))
+    new.handler("mail")(lambda job: None)
+    with running(new):
+        wait_for_state(client, client.enqueue_job("mail"), "completed")
+        assert not removes(old, client, conn)
     old.run(burst=True)
-    age_leftovers(conn, "1 day")
-    new.run(burst=True)
-    old.run(burst=True)
-    assert client.blocked_keys("orders")
+    assert client.blocked_keys("orders"), "it may only be restarting"
+    assert removes(old, client, conn)
 
 
 def test_a_removed_run_can_be_retried_by_a_later_release(dsn, client, conn):

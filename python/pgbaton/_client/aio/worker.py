@@ -417,6 +417,7 @@ class WorkerCalls(Caller):
 
     async def report_leftovers(
         self,
+        worker_id: str,
         queue: str,
         job_ids: Iterable[int],
         error_messages: Iterable[str],
@@ -425,10 +426,11 @@ class WorkerCalls(Caller):
     ) -> list[int]:
         """Reports which of the `scheduled_jobs` of a key the caller cannot run.
 
-        A job that holds up a schedule becomes a dead letter that frees its key, once callers have
-        reported it for the queue's lease plus two minutes and none could run it.
+        A job that holds up a schedule becomes a dead letter that frees its key, once every
+        running worker that has reported for the key names it.
 
         Args:
+            worker_id (str): name of the worker, as in its heartbeats.
             queue (str): the queue of the task.
             job_ids (Iterable[int]): the jobs whose type or payload does not fit the caller's code.
                 It can run all others.
@@ -448,6 +450,7 @@ class WorkerCalls(Caller):
             list,
             "report_leftovers",
             {
+                "worker_id": text(worker_id),
                 "queue": text(queue),
                 "job_ids": integers(job_ids),
                 "error_messages": texts(error_messages),
