@@ -8,6 +8,8 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeAlias
 
+from psycopg.errors import InvalidParameterValue
+
 from pgbaton._runtime.coding import Coding
 from pgbaton._runtime.context import Context
 from pgbaton._runtime.handlers import Handlers
@@ -15,7 +17,7 @@ from pgbaton._runtime.hooks import Timer
 from pgbaton._runtime.outcomes import cleaned
 from pgbaton._runtime.running import FIELDS, Run, RunningJob
 from pgbaton.client import AsyncClient
-from pgbaton.errors import NotPermitted, UnknownQueue
+from pgbaton.errors import KeyRequired, NotPermitted, UnknownQueue
 from pgbaton.models import ClaimedJob
 from pgbaton.schedules import Declaration
 from pgbaton.tasks import BadArguments
@@ -79,8 +81,8 @@ class LeftoverCheck:
             jobs = await client.scheduled_jobs(self.queue, self.key)
             if (jobs or not self.has_reported) and await self._report(client, jobs):
                 return RECHECK_SECONDS
-        except (NotPermitted, UnknownQueue):  # claims report these
-            pass
+        except (KeyRequired, NotPermitted, UnknownQueue, InvalidParameterValue):
+            pass  # claims and the declaration report these
         return CHECK_SECONDS
 
     async def _report(self, client: AsyncClient, jobs: list[ClaimedJob]) -> bool:
