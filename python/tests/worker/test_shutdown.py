@@ -203,7 +203,7 @@ def test_what_was_claimed_and_not_started_goes_back(
         conn.execute("rollback")
         it.join()
     job = client.get_job(job_id)
-    assert (job.state, job.attempt, seen) == ("retry", 0, [])
+    assert (job.state, job.attempt, seen) == ("pending", 0, [])
 
 
 @pytest.mark.parametrize("end", ["stopped", "cancelled"])
