@@ -1,8 +1,8 @@
 """The worker of this checkout with an older database, and during an upgrade."""
 
 import threading
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from datetime import timedelta
 
 import psycopg
 import pytest
@@ -32,12 +32,13 @@ def test_jobs_claimed_ahead_stay_in_order_during_an_upgrade(route, monkeypatch):
     monkeypatch.setattr("pgbaton._runtime.pace.HORIZON", 10.0)
     dsn, keys = route.install(route.old, "ahead"), 300
     worker, client, is_over = Worker(dsn), Client(dsn), threading.Event()
-    written, ahead, total = [], [], 0
+    written, ahead, total, claims = [], [], 0, Counter()
 
     @worker.handler("orders")
     async def write(job):
         written.append(job.payload)
-        if job.lease_until - job.claimed_at == timedelta(seconds=10):
+        claims[job.lease_token] += 1
+        if claims[job.lease_token] > 10:  # more than the worker has slots
             ahead.append(job.id)
 
     def produce():

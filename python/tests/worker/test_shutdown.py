@@ -207,7 +207,10 @@ def test_what_was_claimed_and_not_started_goes_back(
 
 
 @pytest.mark.parametrize("end", ["stopped", "cancelled"])
-def test_a_job_that_waits_for_the_event_loop_does_not_start_after_the_end(dsn, client, end):
+def test_a_job_that_waits_for_the_event_loop_does_not_start_after_the_end(
+    dsn, client, monkeypatch, end
+):
+    monkeypatch.setattr("pgbaton._runtime.handover.PATIENCE", 600.0)
     seen = []
     worker = Worker(dsn)
     first, second = client.enqueue_batch("mail", range(2))
