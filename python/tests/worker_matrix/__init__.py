@@ -1,0 +1,1 @@
+"""Real workers in every mode, against ordinary events: see README.md here."""
