@@ -1,7 +1,7 @@
 # `make proof` and its parts. Each part can run alone and leaves its figures in build/proof.
 
 PROOF_PARTS := proof-sql proof-majors proof-pairs-snapshots proof-pairs-waits proof-races proof-pitfalls \
-	proof-flat proof-histories proof-rest proof-coverage
+	proof-flat proof-histories proof-workers proof-rest proof-coverage
 .PHONY: proof prove proof-pairs proof-flat-maintenance proof-summary $(PROOF_PARTS)
 
 # One process per core, so that the long tests do not use up each other's time limits.
@@ -18,6 +18,7 @@ FLAT := pitfalls/test_flat.py
 RACES := matrices races
 PITFALLS := pitfalls plans
 HISTORIES := faults history properties
+WORKERS := worker_matrix
 
 proof: ## run all parts below and sum them up (takes hours)
 	@rm -rf build/proof
@@ -52,8 +53,12 @@ proof-flat-maintenance: $(PROOF_NEEDS) ## only the maintenance case of proof-fla
 proof-histories: $(PROOF_NEEDS) ## crashes, random histories and planted faults
 	@$(call proof_pytest,$(call in_tests,$(HISTORIES)))
 
+# One process runs the cases of the matrix side by side.
+proof-workers: $(PROOF_NEEDS) ## every mode of the worker against stalls, outages, kills, pauses and deployments
+	@$(call proof_pytest,$(call in_tests,$(WORKERS)))
+
 proof-rest: $(PROOF_NEEDS) ## every other pytest case, except Spark's
-	@$(call proof_pytest,python/tests $(call without,$(RACES) $(PITFALLS) $(HISTORIES) spark))
+	@$(call proof_pytest,python/tests $(call without,$(RACES) $(PITFALLS) $(HISTORIES) $(WORKERS) spark))
 
 proof-coverage: coverage ## statement coverage
 
