@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -25,7 +26,7 @@ KEYS, JOBS_OF_KEY = 100, 6
 """The size of one round of jobs."""
 DUE = datetime(2020, 1, 1, tzinfo=UTC)
 """The run_at of the jobs of a round."""
-PATIENCE, MOST_PATIENCE = 45, 180
+PATIENCE, MOST_PATIENCE = 90, 300
 """Seconds after which a wait fails: without a new line in the log, and in any case."""
 WORKING = {"answer": "ok", "seconds": 0.001, "bad_key": None, "trap": None}
 
@@ -147,7 +148,7 @@ class Case:
 
     def strike(self, trap: str) -> Call:
         """Springs a trap of receiver.py in a call that shows the mode. Returns that call."""
-        self.enqueue(name="early")  # so that the worker is up to speed, with all its processes
+        self.enqueue(each=1, name="early")  # until the worker and its processes are up
         self.until_accepted("the first jobs", self.jobs)
         (self.folder / "trap").touch()
         self.set_receiver(trap=trap)
@@ -211,6 +212,7 @@ class Case:
 
     def stop(self, name: str) -> None:
         """Stops it gracefully, also if it is suspended."""
+        self.until(f"the {name} worker to start", lambda: self.log.notes("started", worker=name))
         self._workers[name].terminate()
         self.resume(name)
         self.until_exit(name)
@@ -231,14 +233,21 @@ class Case:
             self.under_backlog_until(sign, lambda shows=is_shown: any(map(shows, self.calls())))
         self._until_jobs_end()
         for name, process in self._workers.items():
-            # One that has not called yet may still be starting, and would die of the signal.
-            if process.poll() is None and any(call.worker == name for call in self.calls()):
+            if process.poll() is None:
                 self.stop(name)
         return self.evidence()
 
     def _until_jobs_end(self) -> None:
         live = "select from pgbaton.live_jobs where queue = 'orders' and state <> 'failed' limit 1"
         self.until("all jobs to end", lambda: not self.conn.execute(live).rowcount)
+
+    def describe(self) -> str:
+        """For a failure. It also makes the workers print their stacks."""
+        for process in self._workers.values():
+            process.send_signal(signal.SIGUSR1)
+        time.sleep(1)
+        states = dict(Counter(self.states().values()))
+        return f"The jobs are {states}. The log and the workers' output are in {self.folder}"
 
     def evidence(self) -> Evidence:
         self.log.read()

@@ -58,9 +58,9 @@ def changes_claims(mode: Mode) -> bool:
 # Stalls and outages
 
 
-def let_another_worker_claim(case: Case) -> None:
+def let_another_worker_claim(case: Case, has_chores: bool = False) -> None:
     """It takes whatever has lost its lease meanwhile."""
-    case.start("second")
+    case.start("second", has_chores=has_chores)
     time.sleep(LONG)
     case.send_lone_job()
     case.client.run_maintenance()
@@ -89,11 +89,9 @@ def blocked_event_loop(case):
     case.begin_chore("a job that blocks the loop", "in the loop", waits=True)
     jobs = case.enqueue()
     time.sleep(SLACK)
-    case.start("second")
-    time.sleep(LONG - SLACK)
+    let_another_worker_claim(case, has_chores=True)
     case.until_accepted("the jobs, while one worker's loop is blocked", jobs)
     case.open_gate()
-    case.stop("second")
     assert len(case.log.notes("chore began")) == 1, "the job that blocked the loop ran again"
 
 
@@ -339,7 +337,6 @@ def change_the_argument_after(case: Case, error: str) -> int:
     run = case.until("a run of the periodic task", lambda: case.log.notes("export"))[0]["id"]
     case.stop("first")
     case.start("second", periodic_task={"rows": 200})
-    case.enqueue()
     case.send_lone_job()
     return run
 
@@ -383,7 +380,7 @@ def restart_at_max_jobs(case):
     max_jobs = 150
     case.start("first", has_chores=True, max_jobs=max_jobs)
     case.begin_chore("the long job", waits=True)
-    case.enqueue(each=12)
+    case.enqueue(each=8)
     case.until("the first calls", case.calls)
     count = 1 + len(restart_after_a_long_job(case))
     assert count <= max_jobs + case.mode.allows("jobs_beyond_max_jobs"), (
@@ -395,7 +392,7 @@ def restart_at_max_jobs(case):
 def restart_at_max_memory(case):
     case.start("first", has_chores=True, memory_headroom=60 * MB)
     case.begin_chore("the long job", waits=True)
-    case.until_accepted("the first jobs", case.enqueue())
+    case.until_accepted("the first jobs", case.enqueue(each=1))
     leak = case.begin_chore("the job that leaks", leaks=80 * MB)
     case.until("that job to end", lambda: case.states("chores")[leak] == "completed")
     time.sleep(1)

@@ -118,8 +118,10 @@ def every_job_has_the_configured_lease(seen: Evidence) -> Iterator[str]:
 
 def a_first_attempt_has_the_run_at_of_its_enqueue(seen: Evidence) -> Iterator[str]:
     refused = set()
+    # pause_key clears the run_at of the key's first job, whatever the worker.
+    paused = {key for pause in seen.log.notes("paused") for key in pause["keys"] or ()}
     for call, job in seen.sent():
-        is_first = job.attempt == 1 and job.id not in refused
+        is_first = job.attempt == 1 and job.id not in refused and job.key not in paused
         if is_first and job.run_at != seen.run_at.get(job.id, job.run_at):
             yield f"the run_at of job {job.id} changed"
         if call.is_accepted is False:

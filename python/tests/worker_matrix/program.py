@@ -3,8 +3,10 @@ processes inherit."""
 
 from __future__ import annotations
 
+import faulthandler
 import json
 import os
+import signal
 import time
 from datetime import timedelta
 from pathlib import Path
@@ -87,6 +89,13 @@ def main() -> None:
         add_chores(worker)
     if SETUP["periodic_task"]:
         add_periodic_task(worker, **SETUP["periodic_task"])
+
+    @worker.lifespan
+    def note_start():
+        write(FOLDER, "started", worker=NAME)
+        yield
+
+    faulthandler.register(signal.SIGUSR1)
     worker.run()
     write(FOLDER, "stopped", worker=NAME, needs_restart=worker.needs_restart)
 

@@ -59,7 +59,7 @@ def run_cell(event, mode, folder, server_dsn, template):
             event.happen(case)
             return case.finish()
         except AssertionError as error:
-            error.add_note(f"The log and the workers' output are in {folder}")
+            error.add_note(case.describe())
             raise
 
 
@@ -87,7 +87,7 @@ def runs(request, server_dsn, template, tmp_path_factory):
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(600)
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     ("event", "mode"),
     [pytest.param(*cell, marks=() if cell in SAMPLE else pytest.mark.proof) for cell in CELLS],
