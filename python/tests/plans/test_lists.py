@@ -24,6 +24,9 @@ CLAIMED = {
 WAITING = {
     "cancel_jobs": "select pgbaton.cancel_jobs(job_ids => %(ids)s)",
     "list_blocked_keys": "select pgbaton.list_blocked_keys(%(ids)s)",
+    "report_leftovers": (
+        "select pgbaton.report_leftovers('w', 'f', %(ids)s, array_fill('no'::text, array[%(jobs)s]), 'k')"  # noqa: E501
+    ),
 }
 ENDED = {
     "delete_jobs": "select pgbaton.delete_jobs(job_ids => %(ids)s)",
