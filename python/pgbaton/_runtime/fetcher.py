@@ -133,7 +133,7 @@ class Fetcher:
         async def call() -> Exchange:
             nonlocal free, ahead
             sent_at.append(time.monotonic())
-            free = max(0, lifecycle.allowance(free))
+            free, key_batch_size = lifecycle.allowance_of_keys(free)
             ahead = lifecycle.allowance_ahead(free, ahead)
             return await context.database.client.report_and_claim(
                 self.reporter.reports(own),
@@ -142,7 +142,7 @@ class Fetcher:
                 settings.tags,
                 free,
                 settings.lease,
-                lifecycle.key_batch_size(free),
+                key_batch_size,
                 ahead or None,
                 [run.job.id for _, run, _ in plain] or None,
                 [run.job.lease_token for _, run, _ in plain] or None,

@@ -22,7 +22,7 @@ class Lifecycle:
         self.stopping = asyncio.Event()
         self.stopping_now = asyncio.Event()
         self.at_bound = asyncio.Event()
-        """Set when max_jobs or max_memory is reached. Nothing is claimed from then on."""
+        """Set while max_jobs or max_memory is reached. Nothing is claimed then."""
         self.is_over_memory = False
         self.may_start_ahead = True
         """Cleared from any thread, since handlers start waiting jobs without the control thread."""
@@ -67,10 +67,12 @@ class Lifecycle:
         """The last of max_jobs is never claimed ahead, since it might be released unstarted."""
         return max(0, self.allowance(free + wanted + 1) - free - 1)
 
-    def key_batch_size(self, keys: int) -> int:
-        """How many jobs each of that many keys may bring within max_jobs."""
-        most = self._settings.key_batch_size
-        return max(1, self.allowance(keys * most) // keys) if keys else most
+    def allowance_of_keys(self, wanted: int) -> tuple[int, int]:
+        """How many keys may be claimed within max_jobs, and how many jobs of each."""
+        size = self._settings.key_batch_size
+        jobs = max(0, self.allowance(wanted * size))
+        size = min(size, jobs) or size
+        return jobs // size, size
 
     def note_claimed(self, jobs: int) -> None:
         self._has_claimed = True
@@ -80,8 +82,12 @@ class Lifecycle:
                 self._retire(f"has claimed {self._settings.max_jobs} jobs")
 
     def note_unstarted(self, jobs: int) -> None:
+        """Jobs that go back do not count towards max_jobs."""
         if self._jobs_left is not None:
             self._jobs_left += jobs
+            if self.at_bound.is_set() and self._jobs_left > 0 and not self.is_over_memory:
+                self.at_bound.clear()
+                self._wake_all()
 
     def check_memory(self) -> None:
         """Only after the first claim, so that a limit that is too low cannot stop all work."""

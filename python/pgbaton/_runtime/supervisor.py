@@ -145,9 +145,11 @@ class Supervisor:
 
     async def _explain_late_restart(self) -> None:
         """Logs once which job the restart waits for: the one that has run longest."""
-        await self.lifecycle.at_bound.wait()
-        if await wait_for_event(self.lifecycle.stopping, LATE_RESTART):
-            return
+        while await self.lifecycle.at_bound.wait():
+            if await wait_for_event(self.lifecycle.stopping, LATE_RESTART):
+                return
+            if self.lifecycle.at_bound.is_set():
+                break
         awaited = [slot for one in self.consumers for slot in one.context.slots.awaited()]
         if slot := min(awaited, key=lambda slot: slot.claimed_at, default=None):
             message = (

@@ -86,6 +86,19 @@ def test_the_rest_of_a_key_batch_goes_back_in_order(dsn, client):
     assert seen == [0, 1, 2, 3]
 
 
+def test_jobs_that_go_back_do_not_count_towards_max_jobs(dsn, client):
+    release = blocker(worker := Worker(dsn, max_jobs=4))
+    worker.handler("mail")(nothing)
+    first = client.enqueue_job("mail", job_type="block")
+    ids = client.enqueue_batch("mail", range(9))
+    with running(worker) as it:
+        wait_until_returned(client, worker, ids)
+        release.set()
+        it.join()
+    states = [client.get_job(job_id).state for job_id in (first, *ids)]
+    assert states == ["completed"] * 4 + ["pending"] * 6
+
+
 def test_a_burst_finishes_in_a_loop_that_is_mostly_blocked(dsn, client):
     worker = Worker(dsn)
     worker.handler("mail")(nothing)

@@ -74,6 +74,16 @@ def test_key_batches_stay_within_max_jobs(dsn, client, keys):
     assert worker.run() == Counts(completed=33)
 
 
+def test_lists_of_key_batches_stay_full_up_to_max_jobs(dsn, client):
+    worker, sizes = Worker(dsn, key_batch_size=50, max_jobs=300), []
+    worker.batch_handler("orders", max_size=100, key_batches=True)(
+        lambda jobs: sizes.append(len(jobs))
+    )
+    client.enqueue_batch("orders", range(400), list("ab") * 200)
+    worker.run()
+    assert sizes == [100] * 3
+
+
 def test_a_key_batch_ends_at_max_memory(dsn, client):
     worker = Worker(dsn, key_batch_size=50, max_memory=1)
 
