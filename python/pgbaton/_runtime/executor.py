@@ -169,14 +169,12 @@ class Executor:
     def _start_trial(self, ended: list[Ended], trial: Run) -> None:
         """Runs one job of a failed list again, alone. The others are reported along with it."""
         own = next(slot for slot, run, *_ in ended if run.job.id == trial.job.id)
-        if self._stopping.is_set() or not all(
-            slot.runs and not slot.is_given_up and slot not in self._slots.hung
-            for slot, *_ in ended
-        ):
+        if self._stopping.is_set() or any(not slot.runs or slot.is_given_up for slot, *_ in ended):
             self._on_ended(ended)
             return
         for slot, run, *_ in ended:
             slot.is_overdue = False
+            self._slots.hung.discard(slot)
             if run.timer is not None:
                 run.timer.cancel()
         self._on_trial[own] = [one for one in ended if one[0] is not own]

@@ -5,14 +5,14 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Sequence
-from contextlib import AbstractAsyncContextManager
+from contextlib import AbstractAsyncContextManager, suppress
 from dataclasses import dataclass, field
-from math import ceil
 from typing import Any
 
 from pgbaton._client.protocol import Subscription
 from pgbaton._runtime.batches import Batch, group_of, jobs_per_slot, list_size
 from pgbaton._runtime.calling import outcome_without_call, run_async, run_sync
+from pgbaton._runtime.culprits import may_share_retry
 from pgbaton._runtime.hooks import Around, Failure, Surrounding
 from pgbaton._runtime.outcomes import Completed, Failed, Outcome, Released, Retry, Stopped
 from pgbaton._runtime.reporter import REFUSALS
@@ -75,8 +75,6 @@ class Running:
         self._raises = raise_errors
         self._state = state
         self._ran = Ran()
-        self._cohorts: dict[int, int] = {}
-        """Kept here, because each outcome is reported by itself."""
 
     async def run(self, advance: bool, limit: int) -> Ran:
         queues = self._handlers.queues
@@ -88,7 +86,7 @@ class Running:
             since = await _database.read_clock(self._target) if advance else None
             runs = await self._claim(self._handlers.subscriptions(queues), 1)
             if runs and len(self._ran) >= limit:
-                await self._report(runs[0], Released())
+                await self._report({runs[0]: Released()})
                 raise AssertionError(
                     f"job {runs[0].job.id} of queue {runs[0].job.queue} is still due after"
                     f" {limit} attempts: do jobs enqueue themselves?"
@@ -111,8 +109,10 @@ class Running:
             Run(RunningJob(*FIELDS(job)), self._handlers.find(job), self._state, WORKER_ID)
             for job in exchange.jobs
         ]
-        for run in runs:
-            run.cohort = self._cohorts.get(run.job.id)
+        if retried := {run.job.id: run for run in runs if may_share_retry(run)}:
+            for found in await self._target.call("isolated_jobs", runs[0].job.lease_token):
+                if found.job_id in retried:
+                    retried[found.job_id].cohort = found.cohort
         return runs
 
     async def _fill_batch(self, first: Run, most: int) -> list[Run]:
@@ -139,7 +139,11 @@ class Running:
                 outcomes[call[0]] = call[0].conclude(await self._attempt(call[0]))
             else:
                 outcomes.update(await self._call_list(call))
-        failures = [await self._settle(run, outcomes[run]) for run in runs]
+        answers: dict[Run, ReportedJob] = {}
+        if len(runs) > 1:  # in one call, so that a failed list comes back whole
+            with suppress(*REFUSALS):
+                answers = dict(zip(outcomes, await self._report(outcomes), strict=True))
+        failures = [await self._settle(run, outcomes[run], answers.get(run)) for run in runs]
         for failure in filter(None, failures):
             if self._raises and not isinstance(failure.error, Retry):
                 raise failure.error or AssertionError(
@@ -155,8 +159,8 @@ class Running:
             [outcome] = (await self._call_list([batch.trial])).values()
             outcomes[next(run for run in runs if run.job.id == batch.trial.job.id)] = outcome
             if isinstance(outcome, Completed):
-                size = ceil(len(runs) / 10)
-                self._cohorts |= {r.job.id: runs[n - n % size].job.id for n, r in enumerate(runs)}
+                for run in runs:
+                    run.is_suspect = True
         return outcomes
 
     async def _attempt(self, run: Run) -> Outcome:
@@ -188,15 +192,18 @@ class Running:
             " connection or session"
         )
 
-    async def _report(self, run: Run, outcome: Outcome) -> ReportedJob:
-        report = report_of(run, outcome, self._settings.keep_stacks)
+    async def _report(self, outcomes: dict[Run, Outcome]) -> list[ReportedJob]:
+        reports = [report_of(*one, self._settings.keep_stacks) for one in outcomes.items()]
         async with self._target.savepoint():
-            exchange: Exchange = await self._target.call("report_and_claim", [report])
-        return exchange.reported[0]
+            exchange: Exchange = await self._target.call("report_and_claim", reports)
+        return exchange.reported
 
-    async def _settle(self, run: Run, outcome: Outcome) -> Failure | None:
+    async def _settle(
+        self, run: Run, outcome: Outcome, answer: ReportedJob | None = None
+    ) -> Failure | None:
+        """`answer`: the server's, if the outcome is already reported."""
         try:
-            answer = await self._report(run, outcome)
+            answer = answer or (await self._report({run: outcome}))[0]
         except REFUSALS as error:
             if (instead := failure_instead(outcome, error)) is None:
                 raise

@@ -7,7 +7,7 @@ from datetime import timedelta
 
 import pytest
 from invariants import assert_sound
-from workers import running, wait_for_state, wait_until
+from workers import consumer_of, running, wait_for_state, wait_until
 
 from pgbaton import Retry, Worker
 from pgbaton.testing import run_jobs
@@ -94,6 +94,35 @@ def test_the_other_jobs_complete_long_before_their_last_attempt(dsn, client, how
         client, worker, good
     )
     assert max(client.get_job(job_id).attempt for job_id in good) <= 8
+
+
+def test_a_list_is_split_when_its_thread_returns_long_after_the_timeout(dsn, client, monkeypatch):
+    monkeypatch.setattr("pgbaton._runtime.executor.HUNG_AFTER", 0.0)
+    worker = Worker(dsn)
+
+    @worker.batch_handler("mail", max_size=4, timeout=timedelta(seconds=0.3))
+    def insert(jobs):
+        if len(jobs) > 1:
+            wait_until(lambda: consumer_of(worker).context.slots.hung)
+            raise TimeoutError
+
+    drain(client, worker, ids := client.enqueue_batch("mail", range(4)))
+    assert max(client.get_job(job_id).attempt for job_id in ids) < 10
+
+
+def test_run_jobs_retries_a_list_like_a_worker(client):
+    client.create_queue("rows", retry_delay=SOON)  # with backoff and jitter
+    worker, sizes = Worker(), []
+
+    @worker.batch_handler("rows", max_size=20)
+    def insert(jobs):
+        sizes.append(len(jobs))
+        if any(job.payload == 0 for job in jobs) and jobs[0].attempt < 3:
+            raise ValueError
+
+    client.enqueue_batch("rows", range(20))
+    wait_until(lambda: run_jobs(client, worker, raise_errors=False) and len(sizes) >= 13)
+    assert sizes == [20, 20, 1, *[2] * 9, 1]
 
 
 def test_another_worker_continues_the_search(dsn, client):
