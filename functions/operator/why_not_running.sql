@@ -12,6 +12,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+    v_sleeper_floor constant bigint := pgbaton._sleeper_floor();
     v_job constant pgbaton.job_info := pgbaton._job_info(job_id, 'operate');
     v_queue constant pgbaton.queue := pgbaton._require_queue((v_job).queue);
     v_span constant pgbaton.span := pgbaton._live_span(job_id);
@@ -95,6 +96,15 @@ begin
             'Job %s has been claimable since %s, but no live worker matches its tags %s. '
             'Start one that requires only tags from that list.',
             job_id, greatest(v_job.run_at, v_job.created_at), v_job.tags
+        )
+        when exists (
+            select from pgbaton.sleeper as s
+            where s.id >= v_sleeper_floor and s.asleep_until > pgbaton._now() - interval '2 seconds'
+                and not s.types_by_queue -> v_queue.id::text ? v_job.job_type
+        ) then format(
+            'Job %s has been claimable since %s. An idle worker of queue "%s" leaves out job type "%s": it waits up '
+            'to max_wait for a list to fill, its event loop is blocked, or it has no handler for that type.',
+            job_id, greatest(v_job.run_at, v_job.created_at), v_job.queue, v_job.job_type
         )
         else format(
             'Job %s has been claimable since %s: no worker has asked for queue "%s", job type "%s" and tags %s yet.',

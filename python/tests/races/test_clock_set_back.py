@@ -45,6 +45,9 @@ KEPT_FOR_LONGER = {
 """Retention counts from there: such rows go as much later as the clock was ahead."""
 HARMLESS = {
     ("schedule", "declared_at"),
+    ("leftover_report", "reported_at"),
+    ("leftover_report", "reporting_since"),
+    ("leftover_report", "stopped_at"),
     ("permit", "free_at"),
     ("key_start", "last_at"),
     ("job", "waits_since"),
