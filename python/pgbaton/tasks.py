@@ -14,7 +14,7 @@ from uuid import UUID
 
 from pgbaton._client.producers import AsyncTarget, Target, producer_of
 from pgbaton._runtime.hooks import is_asynchronous, unbound
-from pgbaton._runtime.outcomes import Rules, check_rules
+from pgbaton._runtime.outcomes import UNSTORED, Rules, check_rules
 from pgbaton._serde.arguments import (
     JobOptions,
     Json,
@@ -369,7 +369,11 @@ class Task(Generic[P, R]):
             raise BadArguments(f"argument {name!r} of {self.name}: {error}") from error
 
     def _result(self, result: Any) -> Json:
-        return result if result is None else self._codec.encode(result)
+        try:
+            return result if result is None else self._codec.encode(result)
+        except Exception as error:
+            error.add_note(UNSTORED)
+            raise
 
     def _decoded_result(self, result: Json) -> Any:
         hints = get_type_hints(annotated(self.function), include_extras=True)

@@ -374,7 +374,7 @@ class Worker:
                 " another process cannot import it"
             )
         kind = "process" if task.process else "async" if task.is_async else "thread"
-        run = task.run_async if task.is_async else task.run_sync
+        run = self._function_of(task)
         handler = Handler(run, kind, task.timeout, task.memory_limit, task.rules)
         handler = self._coding.around(handler)
         self._checks[id(handler)] = lambda job: task.arguments(job.payload, job.headers)
@@ -383,6 +383,9 @@ class Worker:
         for schedule in task.schedules:
             add_timer(self._hooks.timers, task.queue, schedule, task.job(**schedule.arguments))
         self._added.append(task.function)
+
+    def _function_of(self, task: Task[..., Any]) -> Callable[[RunningJob], Any]:
+        return task.run_async if task.is_async else task.run_sync
 
     def around(self, hook: Function) -> Function:
         """Decorates a hook around each attempt of each handler.

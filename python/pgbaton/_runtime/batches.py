@@ -100,10 +100,11 @@ class Batch:
             return
         by_id = {job.id: job for job in jobs}
         if not isinstance(returned, Mapping) or not returned.keys() <= by_id.keys():
-            raise TypeError(
+            error = TypeError(
                 f"a batch handler returned {returned!r:.100}: return None, or a dict of results"
                 " and exceptions by the ids of its jobs"
             )
+            self._function.coding.refuse_result(error)
         for job_id, value in returned.items():
             self._returned[job_id] = self._outcome(by_id[job_id], value)
 

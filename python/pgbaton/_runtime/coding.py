@@ -6,10 +6,10 @@ import pickle
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from typing import Any, TypeAlias
+from typing import Any, NoReturn, TypeAlias
 
 from pgbaton._runtime.frames import is_raised_by_us
-from pgbaton._runtime.outcomes import Cancelled, Fail, Retry, Snooze, message_of
+from pgbaton._runtime.outcomes import UNSTORED, Cancelled, Fail, Retry, Snooze, message_of
 from pgbaton._runtime.running import Handler, RunningJob
 from pgbaton._serde.codec import CodecError, Encode, Encoder
 
@@ -24,13 +24,17 @@ class Coding:
     encode: Encode | None
     decode: Decode | None
 
+    @property
+    def is_needed(self) -> bool:
+        return self.encode is not None or self.decode is not None
+
     def around(self, handler: Handler) -> Handler:
         """Wraps a handler so that its payload is decoded and its result is encoded.
 
         Raises:
             TypeError: the handler's process could not import the functions.
         """
-        if self.encode is None and self.decode is None:
+        if not self.is_needed:
             return handler
         if handler.kind == "async":
             return replace(handler, function=AsyncCoded(handler.function, self))
@@ -42,15 +46,23 @@ class Coding:
     def decoded(self, job: RunningJob) -> Iterator[None]:
         """Decodes the payload for the handler only: hooks see the stored payload."""
         stored = job.payload
-        _set_payload(job, self._decoded(job))
         try:
+            set_payload(job, self._decoded(job))
             yield
         finally:
-            _set_payload(job, stored)
+            set_payload(job, stored)
 
     def result(self, job: RunningJob, result: Any) -> Any:
         """Encodes a result as JSON."""
-        return Encoder(self.encode).checked_result(result, job.id)
+        try:
+            return Encoder(self.encode).checked_result(result, job.id)
+        except CodecError as error:
+            self.refuse_result(error)
+
+    def refuse_result(self, error: Exception) -> NoReturn:
+        """Fails the attempt of a handler that returned something that cannot be stored."""
+        error.add_note(UNSTORED)
+        raise error
 
     def _decoded(self, job: RunningJob) -> Any:
         if self.decode is None:
@@ -102,5 +114,5 @@ class AsyncCoded:
         return self.coding.result(job, result)
 
 
-def _set_payload(job: RunningJob, payload: Any) -> None:
+def set_payload(job: RunningJob, payload: Any) -> None:
     object.__setattr__(job, "payload", payload)

@@ -43,6 +43,7 @@ class Database(OwnConnection):
     def __init__(self, settings: Settings, log: EventLog) -> None:
         super().__init__(checked(settings.dsn))
         self.client = AsyncClient(pool=self)
+        self.client._jsonb_loader = settings.jsonb_loader
         self.address: tuple[object, ...] = ()
         self.on_notice: Callable[[Diagnostic], None] = lambda notice: None
         self._log = log

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import logging
 import pickle
 import traceback
@@ -25,6 +26,10 @@ from pgbaton._serde.json_text import JsonText
 log = logging.getLogger("pgbaton.worker")
 
 MAX_MESSAGE = 8000
+WORK_DONE = "the handler's work was done"
+UNSTORED = f"{WORK_DONE}, but its result could not be stored"
+"""Also the note of an exception that was raised while a result was encoded."""
+NOT_AWAITED = "the handler returned a coroutine, which never ran: await it in an `async def`"
 
 
 class Retry(Exception):
@@ -57,6 +62,17 @@ class Fail(Exception):
     def __init__(self, message: str = "the handler gave up", *, permanent: bool = True) -> None:
         super().__init__(message)
         self.permanent = permanent
+
+
+class UnstorableResult(Fail):
+    """Fails a job whose handler succeeded and must not run again."""
+
+    @classmethod
+    def because(cls, error: Exception) -> UnstorableResult:
+        return cls(
+            f"{UNSTORED}: {str(error) or repr(error)}. Skip this job, since a retry would repeat"
+            " the work, and change what the handler returns"
+        )
 
 
 class Snooze(Exception):
@@ -139,7 +155,10 @@ def of_result(result: Any) -> Outcome:
     try:
         text = result_value(result)
     except (ValueError, TypeError, RecursionError) as error:
-        return Failed(cleaned(f"the handler's result is not a JSON value: {error}"))
+        if inspect.iscoroutine(result):
+            return Failed(NOT_AWAITED)
+        cause = str(error).removeprefix("not a JSON value: ")
+        return Failed(cleaned(f"the handler's result is not a JSON value: {cause}; {WORK_DONE}"))
     return Completed(None if text is None else JsonText(text))
 
 
@@ -223,6 +242,8 @@ def message_of(error: BaseException, with_place: bool = True) -> str:
         said = f"its message cannot be read: {broken!r}"
     if isinstance(error, Retry | Fail):
         return cleaned(said)
+    if vars(error).get("__notes__") == [UNSTORED]:
+        said += f"; {UNSTORED}"
     name = name_of(type(error))
     frame = location_of(error) if with_place else None
     where = "" if frame is None else f" ({frame.filename}:{frame.lineno} in {frame.name})"

@@ -109,7 +109,8 @@ class Reporter:
         message = f"its outcome could not be stored: {error}"
         self._context.log.problem(logging.ERROR, "not stored", run.job, message)
         slot.lose()
-        if (failure := failure_instead(outcome, error)) is not None:
+        failure = failure_instead(outcome, error, self._context.settings.retry_unstorable)
+        if failure is not None:
             await self.send_alone([(slot, run, failure)])
         slot.is_broken = True
 

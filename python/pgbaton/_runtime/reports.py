@@ -4,7 +4,16 @@ from __future__ import annotations
 
 from functools import partial
 
-from pgbaton._runtime.outcomes import Completed, Failed, Outcome, Released, Unstarted, cleaned
+from pgbaton._runtime.outcomes import (
+    UNSTORED,
+    Completed,
+    Failed,
+    Outcome,
+    Released,
+    Unstarted,
+    UnstorableResult,
+    cleaned,
+)
 from pgbaton._runtime.running import Run
 from pgbaton.models import JobReport, JobState
 
@@ -49,10 +58,14 @@ def count_of(outcome: Outcome, state: JobState | None) -> str:
     return "given_back"
 
 
-def failure_instead(outcome: Outcome, error: Exception) -> Failed | None:
+def failure_instead(
+    outcome: Outcome, error: Exception, retry_unstorable: bool = True
+) -> Failed | None:
     """The failure to report when the database refuses an outcome's result or delay."""
     if isinstance(outcome, Completed):
-        return Failed(cleaned(f"its result could not be stored: {error}"))
+        if retry_unstorable:
+            return Failed(cleaned(f"{UNSTORED}: {error}"))
+        return Failed(cleaned(str(UnstorableResult.because(error))), is_permanent=True)
     if isinstance(outcome, Released) and not isinstance(outcome, Unstarted):
         return Failed(cleaned(f"its delay could not be stored: {error}"))
     if isinstance(outcome, Failed) and outcome.retry_in is not None:

@@ -19,6 +19,7 @@ from pgbaton._runtime.outcomes import (
     Released,
     Rules,
     Stopped,
+    UnstorableResult,
 )
 from pgbaton._serde.arguments import integer, text
 from pgbaton.errors import InvalidState
@@ -205,7 +206,10 @@ class Run:
     def interpret(self, outcome: Outcome) -> Outcome:
         """What an outcome means, given why the handler was asked to stop."""
         reason = self.cancel_reason
-        if isinstance(outcome, Completed) and not self.has_seen_cancel:
+        has_returned = isinstance(outcome, Completed) or (
+            isinstance(outcome, Failed) and isinstance(outcome.error, UnstorableResult)
+        )
+        if has_returned and not self.has_seen_cancel:
             return outcome
         if reason == "shutdown":
             return Released()

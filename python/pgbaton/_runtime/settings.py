@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields, replace
 from datetime import timedelta
 
+from pgbaton._client.calls import JsonbLoader
 from pgbaton._connection.policy import Dsn
 from pgbaton._serde.arguments import Interval
 
@@ -37,6 +38,9 @@ class Settings:
     max_hung_threads: int | None
     claim_ahead: int
     burst: bool = False
+    jsonb_loader: type[JsonbLoader] = JsonbLoader
+    retry_unstorable: bool = True
+    """Whether a job runs again if the server refuses its result."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,6 +33,9 @@ class Codec:
     for a different scheme, override `encode` and `decode`.
     """
 
+    _fallback: Encode | None = None
+    """Encodes the types that are neither supported nor added."""
+
     def __init__(self) -> None:
         self._own: dict[type, tuple[Callable[[Any], Json], Callable[[Json], Any]]] = {}
 
@@ -113,6 +116,8 @@ class Codec:
                 return self._own[kind][0](value)
         if hasattr(value, "model_dump"):  # pydantic, which need not be installed
             return pydantic_models.dump(value)
+        if self._fallback is not None:
+            return self._fallback(value)
         raise TypeError(f"{type(value).__name__} cannot be encoded: add it to the codec")
 
     def _decode_other(self, kind: type[Any], value: Json) -> Any:

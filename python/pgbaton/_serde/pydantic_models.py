@@ -40,14 +40,18 @@ def load(kind: Any, value: Any) -> Any:
     try:
         return kind.model_validate(value, **_lookup())
     except ValueError:
-        with suppress(ValueError):  # strict fields take text for a UUID or date only from JSON
+        with suppress(TypeError, ValueError):  # strict fields take a date as text only from JSON
             return kind.model_validate_json(json.dumps(value), **_lookup())
         raise
 
 
 def load_annotated(hint: Any, value: Any) -> Any:
     """For annotations that msgspec does not support, such as unions of models."""
-    return adapter(hint).validate_json(json.dumps(value), **_lookup())
+    try:
+        text = json.dumps(value)
+    except TypeError:  # already decoded, as by Spark's payload_schema
+        return adapter(hint).validate_python(value, **_lookup())
+    return adapter(hint).validate_json(text, **_lookup())
 
 
 def adapter(hint: Any) -> Any:

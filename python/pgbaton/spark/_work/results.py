@@ -1,0 +1,100 @@
+"""Writes the values that data code returns as JSON that Spark reads back as the same type."""
+
+from __future__ import annotations
+
+import base64
+import json
+import math
+import sys
+from datetime import UTC, date, datetime, time, timedelta
+from decimal import Decimal
+from typing import Any
+from uuid import UUID
+
+from pgbaton._serde.arguments import json_value
+from pgbaton._serde.json_text import JsonText
+
+JSONB_BYTES = 2**28
+_json = json.JSONEncoder(allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode
+
+
+def result_text(value: Any) -> JsonText:
+    """The JSON text of a result.
+
+    Raises:
+        TypeError, ValueError: JSON or PostgreSQL has no form for it.
+    """
+    try:
+        text = _json(value)  # much faster, if it is plain JSON
+    except (TypeError, ValueError):
+        try:
+            text = _text(value)
+        except RecursionError:
+            raise ValueError("it contains itself, or is nested too deeply") from None
+    if len(text) >= JSONB_BYTES:  # the server may close the connection instead of refusing it
+        raise ValueError("it is larger than the 256 MB that jsonb can hold")
+    return JsonText(json_value(JsonText(text)))
+
+
+def builtin(value: Any) -> Any:
+    """The Python value of a numpy or pandas one; raises TypeError for all others."""
+    # Importing them would slow the start of every worker.
+    if np := sys.modules.get("numpy"):
+        if isinstance(value, np.ndarray):
+            return list(value) if value.ndim else value[()]
+        if isinstance(value, np.datetime64 | np.timedelta64):
+            if isinstance(value.item(), int):  # a unit that Python lacks
+                return value.astype(f"{value.dtype.kind}8[us]").item()
+            return value.item()
+        if isinstance(value, np.floating):
+            return float(value)
+        if isinstance(value, np.generic) and not isinstance(value, np.complexfloating):
+            return value.item()
+    if pd := sys.modules.get("pandas"):
+        if value is pd.NA or value is pd.NaT:
+            return None
+        if isinstance(value, pd.Timestamp):
+            return value.to_pydatetime(warn=False)
+        if isinstance(value, pd.Timedelta):
+            return value.to_pytimedelta()
+        if isinstance(value, pd.Period | pd.Interval):
+            return str(value)
+    raise TypeError(f"a value of type {type(value).__name__} has no JSON form")
+
+
+def _text(value: Any) -> str:
+    if value is None or isinstance(value, str | int):
+        return _json(value)
+    if isinstance(value, Decimal) and value.is_finite():
+        return str(value)
+    if isinstance(value, float | Decimal):
+        text = json.dumps(float(value))
+        return text if math.isfinite(value) else f'"{text}"'
+    if isinstance(value, dict):
+        return "{" + ",".join(f"{_name(key)}:{_text(one)}" for key, one in value.items()) + "}"
+    if isinstance(value, list | tuple):
+        return "[" + ",".join(map(_text, value)) + "]"
+    return _text(_simpler(value))
+
+
+def _name(key: Any) -> str:
+    text = _text(key)
+    if text[0] in "[{":
+        raise TypeError(f"a key of type {type(key).__name__} has no JSON form")
+    return text if text[0] == '"' else f'"{text}"'
+
+
+def _simpler(value: Any) -> Any:
+    if type(value).__module__.partition(".")[0] == "pandas":  # NaT is a datetime
+        return builtin(value)
+    if isinstance(value, datetime) and value.utcoffset() is not None:
+        return value.astimezone(UTC).isoformat()
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, timedelta):
+        sign, length = "-" if value.days < 0 else "", abs(value)
+        clock = datetime.min + length % timedelta(days=1)
+        return f"INTERVAL '{sign}{length.days} {clock.time()}' DAY TO SECOND"
+    if isinstance(value, bytes | bytearray | memoryview):
+        return base64.b64encode(value).decode()
+    return str(value) if isinstance(value, UUID) else builtin(value)
