@@ -7,7 +7,7 @@ import time
 import uuid
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields
-from typing import Literal, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 from pyspark.sql import Column, DataFrame, SparkSession
 
@@ -197,7 +197,7 @@ def foreach_batch(
     method: Method = "datasource",
     on_changed_batch: Literal["fail", "skip"] = "fail",
     commit: CommitMode = "atomic",
-) -> Callable[[DataFrame, int], None]:
+) -> Callable[[DataFrame, int], Any]:  # not Enqueued, which the annotation of foreachBatch refuses
     """For `writeStream.foreachBatch`: each micro-batch is enqueued once, even when it is replayed.
 
     Args:
@@ -212,8 +212,8 @@ def foreach_batch(
             "fail" (default) stops the stream; "skip" keeps the first jobs and drops these rows.
 
     Returns:
-        Callable: takes the DataFrame and the number of a batch. Raises what `enqueue` raises,
-            and then Spark stops the stream.
+        Callable: takes the DataFrame and the number of a batch, and returns its Enqueued. Raises
+            what `enqueue` raises, and then Spark stops the stream.
     """
     wanted = Wanted(
         payload, key, order_by, priority, job_type, tags, run_at, dedup, after, on_failed
@@ -221,9 +221,9 @@ def foreach_batch(
     aside = _aside_options(on_bad_rows, bad_rows_queue, bad_rows_table)
     options = {"queue": queue, "on_changed_batch": on_changed_batch, "commit": commit, **aside}
 
-    def write(df: DataFrame, batch_id: int) -> None:
+    def write(df: DataFrame, batch_id: int) -> Enqueued:
         run_id = batch_run_id(stream_id, batch_id)
-        _enqueue(df, dsn, options, wanted, run_id, partitions, method, is_micro_batch=True)
+        return _enqueue(df, dsn, options, wanted, run_id, partitions, method, is_micro_batch=True)
 
     return write
 
