@@ -96,6 +96,13 @@ def test_a_rollback_goes_on_despite_a_leftover_job(
     newer = {**first.job(), "retry_delay": timedelta(hours=1), **change}
     client.declare_schedule("s", "orders", "@every 1s", **newer)
     leftover = client.run_schedule("s")
+    # The declaration has added another one if a run was due.
+    jobs = map(client.get_job, client.find_jobs({"queue": "orders"}).job_ids)
+    misfits = sorted(job.id for job in jobs if job.payload or job.job_type == "new")
+
+    def warnings():
+        return [r for r in caplog.records if getattr(r, "pgbaton_event", "") == "leftover"]
+
     with running(worker_of(dsn, first)):
         wait_until(
             lambda: age_stopped_workers(conn, "1 day") or client.get_job(leftover).state == "failed"
@@ -103,13 +110,12 @@ def test_a_rollback_goes_on_despite_a_leftover_job(
         since = client.get_job(leftover).created_at
         while seen.get(timeout=60) < since:
             pass
-        [record] = wait_until(
-            lambda: [r for r in caplog.records if getattr(r, "pgbaton_event", "") == "leftover"]
-        )
+        wait_until(lambda: len(warnings()) >= len(misfits))
     assert client.blocked_keys("orders") == []
-    assert (record.levelname, record.job_id) == ("WARNING", leftover)
-    assert "schedule 's'" in record.getMessage()
-    assert reason in record.getMessage()
+    assert [(r.levelname, r.job_id) for r in warnings()] == [("WARNING", n) for n in misfits]
+    for record in warnings():
+        assert "schedule 's'" in record.getMessage()
+        assert reason in record.getMessage()
 
 
 @pytest.mark.parametrize(
