@@ -19,15 +19,7 @@ begin
                 where pgbaton._covers(s.lo, s.hi, r.parent_id) and s.state <> 'failed'
                 offset 0
             )
-            -- The key may have a holder that the snapshot does not see. It is safe if a never-claimed FIFO job was
-            -- already waiting: producers have seen the key as busy since then, and a promotion has changed the event or
-            -- that job, so locking it would fail.
-            else exists (
-                select from only pgbaton.span as s
-                where s.queue_id = r.queue_id and s.singleton_key = r.singleton_key and s.state = 'waiting'
-                    and s.policy is null and s.claimed_at is null and not pgbaton._may_be_own_row(s.xmin)
-                offset 0
-            )
+            else exists (select from pgbaton._unclaimed_waiters(r.queue_id, r.singleton_key) offset 0)
         end
         order by r.id
         limit 1000

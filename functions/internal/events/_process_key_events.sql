@@ -1,6 +1,6 @@
 -- Processes the events of these keys, which may repeat: under each baton lock, resumes a parked holder or promotes the
--- first waiting job. Returns the keys to try again because another transaction has locked their baton lock or that job.
--- Does nothing if queue_ids is null.
+-- first waiting job. Returns the keys to try again because another transaction has locked their baton lock or that job,
+-- or because the snapshot is too old. Does nothing if queue_ids is null.
 create or replace function pgbaton._process_key_events(queue_ids integer[], singleton_keys text[])
 returns setof pgbaton.baton_release
 language plpgsql volatile
@@ -29,6 +29,19 @@ begin
         exit when v_blocked_keys is null or v_try = 2;
         perform pgbaton._restore_key_locks(v_blocked_queue_ids, v_blocked_keys);
     end loop;
+    -- Checked under the baton locks, since their previous owners may have committed a moment ago.
+    if v_keys is not null and not pgbaton._is_read_committed() and pgbaton._has_unseen_commit() then
+        select
+            array_agg(t.queue_id) filter (where t.is_known), array_agg(t.singleton_key) filter (where t.is_known),
+            v_blocked_queue_ids || array_agg(t.queue_id) filter (where not t.is_known),
+            v_blocked_keys || array_agg(t.singleton_key) filter (where not t.is_known)
+        into v_queue_ids, v_keys, v_blocked_queue_ids, v_blocked_keys
+        from (
+            select k.queue_id, k.singleton_key, pgbaton._can_decide_key(k.queue_id, k.singleton_key) as is_known
+            from unnest(v_queue_ids, v_keys) as k (queue_id, singleton_key)
+            offset 0
+        ) as t;
+    end if;
     if v_keys is not null then
         return query select r.* from pgbaton._resume_holders(v_queue_ids, v_keys) as r;
         return query select r.* from pgbaton._promote_unheld_keys(v_queue_ids, v_keys) as r;

@@ -1,0 +1,62 @@
+"""Above READ COMMITTED, a claim keeps an event that its snapshot is too old to decide."""
+
+import pytest
+
+pytestmark = pytest.mark.parametrize("level", ["repeatable read", "serializable"])
+
+
+@pytest.mark.parametrize("policy", ["fifo", "singleton", "stately"])
+def test_a_producer_commits_just_before_the_claim_locks_its_key(
+    db, open_session, sound, level, policy
+):
+    producer, worker = open_session(), open_session()
+    db.rows("select pgbaton.create_queue('q', %s)", policy)
+    db.enqueue("q", "k")
+    first = db.claim("q")
+    producer.begin()
+    second = producer.enqueue("q", "k")
+    assert db.complete(first) == ["ok"]
+    producer.rows("lock table pgbaton.baton_lock in exclusive mode")
+    worker.begin(level)
+    # Not through a claim, which would wait only 200 ms for the table.
+    events = worker.start("select pgbaton._process_event_batch(0)").until_settled()
+    producer.commit()
+    events.rows()
+    worker.commit()
+    sound()
+    assert list(db.claim("q")) == [second]
+
+
+def test_the_holder_in_the_snapshot_has_finished(db, open_session, sound, level):
+    finishing, worker = open_session(), open_session()
+    db.rows("select pgbaton.create_queue('q', 'fifo'), pgbaton.create_queue('idle')")
+    db.enqueue("q", "k")
+    first = db.claim("q")
+    finishing.begin()
+    assert finishing.complete(first) == ["ok"]
+    second = db.enqueue("q", "k")
+    worker.begin_with_snapshot(level)
+    finishing.commit()
+    assert worker.claim("idle") == {}
+    worker.commit()
+    sound()
+    assert list(db.claim("q")) == [second]
+
+
+def test_the_event_of_a_key_that_is_still_held_is_removed(db, open_session, sound, level):
+    worker = open_session()
+    db.rows("select pgbaton.create_queue('q', 'fifo'), pgbaton.create_queue('idle')")
+    db.enqueue("q", "k")
+    first = db.claim("q")
+    db.begin(level)
+    second = db.enqueue("q", "k")
+    db.commit()
+    worker.begin_with_snapshot(level)
+    db.rows("select pg_current_xact_id()")
+    assert worker.claim("idle") == {}
+    db.never_waits()
+    assert db.complete(first) == ["ok"]
+    worker.commit()
+    assert db.one("select count(*) from pgbaton.baton_release") == 0
+    assert list(db.claim("q")) == [second]
+    sound()
