@@ -23,6 +23,8 @@ declare
         when v_queue.is_limited and v_job.holds_key and v_job.state in ('pending', 'retry', 'unknown_retry')
             then pgbaton._why_key_throttled(v_job, v_queue)
     end;
+    v_event_floor constant bigint := pgbaton._event_floor();
+    v_overlooked constant text := pgbaton._why_overlooked(job_id, v_event_floor);
     v_causes record;
     v_failure_advice text;
     v_answer text;
@@ -32,6 +34,7 @@ begin
         when v_job.state = 'failed' and v_job.finished_at is null then pgbaton._why_failed(v_span, v_job.queue)
     end;
     v_answer := case
+        when v_overlooked is not null then v_overlooked
         when v_waits_for_parent is not null then v_waits_for_parent
         when v_job.state = 'active' then format(
             'Job %s is running: worker %s claimed it at %s, and its lease expires at %s.',

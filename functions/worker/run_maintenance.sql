@@ -54,8 +54,8 @@ begin
         -- First, because they may take seconds, and later tasks lock rows that producers and workers need.
         'retention', 'orphans', 'jobs of old days',
         'log of blocked keys', 'ends of blocks', 'blocks of long ago', 'dedup ids', 'rows staged by Spark',
-        'runs of Spark', 'sleepers', 'sleepers that are gone', 'workers', 'lease losses', 'keys', 'rates of keys',
-        'starts of keys', 'suspect jobs', 'sweep', 'clock',
+        'runs of Spark', 'sleepers', 'sleepers that are gone', 'workers', 'lease losses', 'lost events', 'keys',
+        'rates of keys', 'starts of keys', 'suspect jobs', 'sweep', 'clock',
         -- Both may wait for locks: jobs before keys, the order of retry_job.
         'dead letters', 'schedules',
         -- After the tasks that wait for producers, because producers may wait for this one.

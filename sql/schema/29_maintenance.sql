@@ -4,13 +4,15 @@ create table pgbaton.heal_place (
     is_only boolean not null default true constraint heal_place_pkey primary key
     constraint heal_place_is_only_check check (is_only),
     queue_id integer not null,
-    singleton_key text not null
+    singleton_key text not null,
+    cursors jsonb not null default '{}'
 );
 comment on table pgbaton.heal_place is
 'At most one row: the key at which run_maintenance continues its search for keys to repair.';
 comment on column pgbaton.heal_place.is_only is 'Always true.';
 comment on column pgbaton.heal_place.queue_id is 'Queue of that key.';
 comment on column pgbaton.heal_place.singleton_key is 'The key.';
+comment on column pgbaton.heal_place.cursors is 'Where the other searches for lost events continue, by name.';
 
 create table pgbaton.upkeep_failure (
     name text not null constraint upkeep_failure_pkey primary key,

@@ -9,6 +9,7 @@ declare
     v_maintained_at timestamptz;
     v_has_only_claims boolean;
     v_failing record;
+    v_repair record;
     v_clock record;
     v_overdue bigint;
     v_broken record;
@@ -83,6 +84,18 @@ begin
             when is_warn then ' Start a worker, or call pgbaton.run_maintenance() every minute.'
             else ''
         end;
+    select a.at, a.reason into v_repair
+    from (select n.* from pgbaton.audit as n where n.queue is null order by n.queue desc, n.id desc limit 1000) as a
+    where a.action = 'repair' and a.at > _health_of_queues.at - interval '1 day'
+    order by a.id desc
+    limit 1;
+    if found then
+        is_warn := true;
+        detail := detail || format(
+            ' At %s it had to repair state that hid jobs from claims (%s). The audit log lists each repair. '
+            'Unless the database was restored or changed manually, please report this.', v_repair.at, v_repair.reason
+        );
+    end if;
     return next;
 
     select w.recorded_at as noticed_at, pgbaton._from_micros(w.value) as shown into v_clock

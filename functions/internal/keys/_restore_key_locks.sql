@@ -16,7 +16,12 @@ begin
         )
         group by k.queue_id
     loop
-        if not pgbaton._try_lock_key_rows(v_missing.queue_id, v_missing.keys) and cardinality(v_missing.keys) > 1 then
+        if pgbaton._try_lock_key_rows(v_missing.queue_id, v_missing.keys) then
+            -- That call creates a baton lock only together with its key lock.
+            insert into pgbaton.baton_lock (queue_id, singleton_key, expires_at)
+            select v_missing.queue_id, unnest(v_missing.keys), pgbaton._now() + interval '1 hour'
+            on conflict do nothing;
+        elsif cardinality(v_missing.keys) > 1 then
             -- An open producer is creating some of them. Try a few singly, and leave the rest to later calls.
             perform pgbaton._try_lock_key_rows(v_missing.queue_id, array[s.key])
             from (select u.key from unnest(v_missing.keys) as u (key) order by random() limit 8) as s;

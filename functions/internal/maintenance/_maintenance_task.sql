@@ -61,10 +61,18 @@ begin
         when 'sweep' then
             return pgbaton._sweep(not pgbaton._was_maintained(date_bin('10 minutes', at, 'epoch'), at));
         when 'times ahead' then perform pgbaton._drop_future_watermarks(at);
+        when 'scan bounds' then perform pgbaton._repair_scan_bounds(at, with_lanes => false);
+        when 'all scan bounds' then
+            perform pgbaton._repair_scan_bounds(at, with_lanes => true);
+            perform pgbaton._check_proven_watermarks();
         when 'late events' then perform pgbaton._renumber_events(subject::xid8);
         when 'rewinds' then perform pgbaton._renumber_rewinds(subject::xid8);
         when 'lanes' then return jsonb_build_object('lanes_rewound', pgbaton._recheck_watermarks(subject::xid8));
         when 'watermarks' then perform pgbaton._drop_watermarks(at, pg_snapshot_xmin(pg_current_snapshot()));
+        when 'lost events' then
+            perform pgbaton._restore_deferred_events();
+            perform pgbaton._restore_holder_events(pgbaton._row_limit_in_time(2000));
+            perform pgbaton._restore_parent_events(pgbaton._row_limit_in_time(2000));
         -- Schedules, and repair after a clock change:
         when 'schedules' then return pgbaton._run_schedules(at);
         when 'schedule' then return jsonb_build_object('scheduled', pgbaton._run_schedule(subject, at));

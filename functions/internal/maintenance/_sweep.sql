@@ -13,18 +13,17 @@ declare
     v_xmin constant xid8 := pg_snapshot_xmin(pg_current_snapshot());
     v_max_due constant integer := pgbaton._row_limit_in_time(10000);
     v_max_leases constant integer := pgbaton._row_limit_in_time(1000);
-    v_last pgbaton.watermark;
     v_proven xid8 := xid8 '0';
     v_result jsonb;
     v_failed jsonb;
 begin
     v_result := pgbaton._try_step('times ahead', v_now);
     v_failed := coalesce(v_result -> 'failed', '{}');
-    select w.* into v_last
-    from pgbaton._newest_watermark('sweep', 0) as w;
+    v_result := v_result || pgbaton._try_step(case when is_full then 'all scan bounds' else 'scan bounds' end, v_now);
+    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
     -- A full sweep trusts no watermark, so it also reads the dead rows that an old snapshot retains.
     if not is_full then
-        v_proven := coalesce(v_last.below_xid, v_proven);
+        v_proven := pgbaton._proven_xid();
     end if;
 
     v_result := v_result || pgbaton._run_claim_task(

@@ -241,6 +241,9 @@ class Controller:
     def result(self) -> Run:
         with psycopg.connect(self.server.dsn(), autocommit=True) as conn:
             assert_sound(conn)
+            # Maintenance would otherwise hide a call that strands a job.
+            repairs = conn.execute("select reason from pgbaton.audit where action = 'repair'")
+            assert not (found := repairs.fetchall()), f"maintenance had to repair {found}"
             conn.execute("set jit = off")
             rows = conn.execute(JOBS, [list(LIVE_AND_OPEN)]).fetchall()
         (self.folder / "jobs.json").write_text(json.dumps(rows))

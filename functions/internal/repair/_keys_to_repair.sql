@@ -1,6 +1,5 @@
 -- Finds keys that have waiting jobs and no event, and either no holder or one for which _blocks_retried_job is true.
--- Returns each as a queue id, a space and the key. Checks max_keys keys per call, continuing from heal_place. Finds
--- none above READ COMMITTED.
+-- Returns each as a queue id, a space and the key. Checks max_keys keys per call, continuing from heal_place.
 create or replace function pgbaton._keys_to_repair(max_keys integer)
 returns text[]
 language plpgsql volatile
@@ -11,9 +10,6 @@ declare
     v_queue_ids integer[];
     v_keys text[];
 begin
-    if not pgbaton._is_read_committed() then
-        return '{}';
-    end if;
     select
         coalesce(max(p.queue_id), 0) as queue_id, coalesce(max(p.singleton_key), '') as singleton_key
     into v_cursor
@@ -34,15 +30,17 @@ begin
     ), stalled as (
         select array_agg(w.queue_id) as queue_ids, array_agg(w.singleton_key) as keys
         from waiting as w
-        where w.step > 0 and not exists (
-            select from pgbaton._key_holders(w.queue_id, w.singleton_key) as s
-            where case when s.run_at = 'infinity' then not pgbaton._blocks_retried_job(s) else true end
-            offset 0
-        ) and not pgbaton._is_at_key_limit(w.queue_id, w.singleton_key) and not exists (
-            select from pgbaton.baton_release as r
-            where r.queue_id = w.queue_id and r.singleton_key = w.singleton_key
-            offset 0
-        ) and not exists (select from pgbaton.deferred_release as d where d.queue_id = w.queue_id offset 0)
+        where case
+            when w.step = 0 or exists (
+                select from pgbaton._key_holders(w.queue_id, w.singleton_key) as s
+                where case when s.run_at = 'infinity' then not pgbaton._blocks_retried_job(s) else true end
+                offset 0
+            ) or exists (
+                select from pgbaton._key_capacity(w.queue_id, w.singleton_key) as c (free_slots) where c.free_slots <= 0
+                offset 0
+            ) then false
+            else not pgbaton._has_key_event(w.queue_id, w.singleton_key)
+        end
     )
     select l.queue_id, l.singleton_key, l.step, r.queue_ids, r.keys
     into v_cursor.queue_id, v_cursor.singleton_key, v_seen, v_queue_ids, v_keys
