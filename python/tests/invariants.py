@@ -235,7 +235,8 @@ def empty(conn: psycopg.Connection[Any]) -> None:
             perform setval(s.seqrelid, s.seqstart, false) from pg_sequence as s
             inner join pg_class as c on c.oid = s.seqrelid
             where c.relnamespace = 'pgbaton'::regnamespace;
-            perform nextval('pgbaton.token_epoch_seq');  -- as an installation does
+            -- As an installation does.
+            perform setval('pgbaton.token_epoch_seq', pgbaton._server_epoch() + 1);
         end
         $$
     """)

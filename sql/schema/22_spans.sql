@@ -9,15 +9,19 @@ value for their key positions, as long as none of them is claimable.';
 create sequence pgbaton.lease_token_seq as bigint cache 16;
 comment on sequence pgbaton.lease_token_seq is 'Lease tokens, one for each claim.';
 
--- Unlogged, so that a crash or a promotion resets it. In a block, because sqlfluff cannot parse the statement.
+-- Logged, because on some servers a promotion leaves a recently created unlogged sequence unreadable.
+create sequence pgbaton.token_epoch_seq as bigint;
+comment on sequence pgbaton.token_epoch_seq is
+'The _server_epoch in which lease_token_seq was last checked. Until then, one more than that of the installation.';
 do $$
 begin
-    create unlogged sequence pgbaton.token_epoch_seq as bigint;
-    perform nextval('pgbaton.token_epoch_seq');
+    -- The expression of _server_epoch, which does not exist yet.
+    perform setval('pgbaton.token_epoch_seq', 1 + 'pgbaton.token_epoch_seq'::regclass::oid::bigint + (1000000 * (
+        extract(epoch from pg_postmaster_start_time()) + coalesce(extract(epoch from a.stats_reset), 0)
+    ))::bigint % 34359738337)
+    from pg_stat_archiver as a;
 end;
 $$;
-comment on sequence pgbaton.token_epoch_seq is
-'Identifies the server start at which lease_token_seq was last checked. A crash or failover resets it.';
 
 create table pgbaton.span (
     lo bigint not null constraint span_pkey primary key,

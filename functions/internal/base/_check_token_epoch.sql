@@ -1,13 +1,12 @@
 -- After a crash, failover, restart or restore, moves lease_token_seq past every token that a worker may still hold.
--- Once in a session is enough, since no session that has claimed survives these. A new database starts at token 1.
+-- Once in a session is enough, since no session that has claimed survives these.
+-- A database that was installed since the last such event starts at token 1.
 create or replace function pgbaton._check_token_epoch()
 returns void
 language plpgsql volatile
 as $$
 declare
-    -- Differs after a restore of the server's files, and after a restore of a dump.
-    v_epoch constant bigint := date_part('epoch', pg_postmaster_start_time())::bigint
-        + 'pgbaton.token_epoch_seq'::regclass::oid::bigint;
+    v_epoch constant bigint := pgbaton._server_epoch();
     v_recorded bigint := pg_sequence_last_value('pgbaton.token_epoch_seq');
 begin
     if v_recorded is distinct from v_epoch then
@@ -15,9 +14,9 @@ begin
             -- One session at a time: a second setval could move the tokens back.
             perform pg_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 4);
             v_recorded := pg_sequence_last_value('pgbaton.token_epoch_seq');
-            if v_recorded is null
-                or v_recorded <> v_epoch and pg_sequence_last_value('pgbaton.lease_token_seq') is not null
-            then
+            if v_recorded is distinct from v_epoch and (
+                v_recorded is distinct from v_epoch + 1 or pg_sequence_last_value('pgbaton.lease_token_seq') is not null
+            ) then
                 -- The gap is for a clock that is behind. It is random, because an earlier move may have been lost too.
                 perform setval('pgbaton.lease_token_seq', greatest(
                     pgbaton._token_clock(),

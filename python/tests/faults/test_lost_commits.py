@@ -114,7 +114,7 @@ def test_an_offset_of_an_earlier_version_continues_and_gets_a_time(conn):
 
 
 def lose_tokens(conn, back_to):
-    """What a crash leaves."""
+    """What a crash leaves: old tokens, and an epoch that is not the current one."""
     conn.execute("select setval('pgbaton.lease_token_seq', %s)", [back_to])
     conn.execute("select setval('pgbaton.token_epoch_seq', 1, false)")
 
