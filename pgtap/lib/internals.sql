@@ -310,3 +310,7 @@ select
     (select count(*) from pgbaton.lease_failure) as lease_failures,
     (select count(*) from pgbaton.inbox_row) as inbox_rows,
     (select count(*) from pgbaton.enqueue_duplicate) as duplicates;
+
+-- Gives each key that has lost its holder an event, and leaves that to the next claim.
+create function tap.restore_key_events() returns void
+language sql as $$ select pgbaton._repair_keys(pgbaton._keys_to_repair(100)) $$;

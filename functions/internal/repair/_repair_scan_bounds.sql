@@ -21,7 +21,7 @@ begin
         union all
         select 'lane', l.id, (select pgbaton._sequence_value('pgbaton.position_seq'))
         from pgbaton.lane as l
-        where with_lanes and l.has_watermark
+        where with_lanes and l.id > 0 and l.has_watermark
     )
     delete from pgbaton.watermark as w
     where w.ctid = any (array(
