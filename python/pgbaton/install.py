@@ -15,6 +15,7 @@ from psycopg import sql
 from psycopg.rows import tuple_row
 
 from pgbaton import _assemble
+from pgbaton._connection.blockers import naming_blockers
 from pgbaton._connection.dsn import resolve
 from pgbaton._util.text import sentence
 
@@ -117,8 +118,9 @@ def upgrade(target: psycopg.Connection[Any] | str) -> Outcome:
         psycopg.errors.LockNotAvailable: a long transaction is in the way; nothing was changed.
     """
     with _connected(target) as conn:
-        _build_indexes(conn)
-        outcome = _upgrade(conn)
+        with naming_blockers(conn):
+            _build_indexes(conn)
+            outcome = _upgrade(conn)
         try:
             with _alone(conn):
                 conn.execute(_assemble.cleanup_statements(_assemble.source_root()).encode())
@@ -147,7 +149,7 @@ def _upgrade(conn: psycopg.Connection[Any]) -> Outcome:
     except psycopg.errors.ObjectNotInPrerequisiteState as error:
         said = (error.diag.message_primary, error.diag.message_hint)
         raise InstallError(". ".join(filter(None, said))) from error
-    except psycopg.OperationalError:
+    except psycopg.Error:
         # The reply to the commit may be all that was lost.
         if outcome != "upgraded" or not _is_current(dsn, password):
             raise

@@ -261,5 +261,7 @@ def test_an_upgrade_that_must_wait_for_too_long_changes_nothing(
         conn.execute("lock table pgbaton.queue in access share mode")
         with pytest.raises((psycopg.errors.LockNotAvailable, CalledProcessError)) as failed:
             replace(route, scripts=tmp_path).upgrade(dsn)
-        assert "lock timeout" in getattr(failed.value, "stderr", str(failed.value))
+        message = getattr(failed.value, "stderr", str(failed.value))
+        assert "lock timeout" in message
+        assert f"session {conn.info.backend_pid} (user " in message
         assert frozen.differences(before, frozen.facts(conn)) == []
