@@ -98,7 +98,8 @@ class Worker:
             seconds.
         maintenance (bool): call run_maintenance every minute; default true.
         call_timeout (timedelta): how long a call may take before it is aborted and retried, unless
-            the dsn, role or database has a statement_timeout; default 5 minutes.
+            the dsn, role or database has a statement_timeout; behind a pooler the longer of the
+            two applies. Default 5 minutes.
         keep_stacks (bool): keep the traceback of a handler that failed, up to 8,000 characters,
             for job_attempts; default true.
         create_queues (bool): create the handlers' missing queues, as create_queue does without

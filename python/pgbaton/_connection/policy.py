@@ -2,7 +2,8 @@
 
 Credentials are asked for at each connection, and the waits below are short enough to work again
 within five seconds of the end of an outage. A call has no time limit: when its socket stays quiet,
-a second connection finds out whether the server is still working on it.
+a second connection finds out whether the server is still working on it. Behind a pooler it cannot:
+the call may be queued in another pool or process, which the server knows nothing of.
 """
 
 from __future__ import annotations
@@ -31,18 +32,13 @@ from psycopg.pq import TransactionStatus
 from psycopg.waiting import Wait
 
 from pgbaton._connection import dsn as _dsn
+from pgbaton._connection.loss import LOST, is_connection_lost
+from pgbaton._connection.tcp import KEEPALIVE, restore_user_timeout, socket_of, suspend_user_timeout
 
 T = TypeVar("T")
 Dsn: TypeAlias = str | Callable[[], str]
 """A connection string, or a function that returns one for each new connection."""
 
-# The kernel notices a vanished server within half a minute, also where no probe can.
-KEEPALIVE = {
-    "keepalives_idle": 10,
-    "keepalives_interval": 5,
-    "keepalives_count": 3,
-    "tcp_user_timeout": 25_000,
-}
 CONNECT_TIMEOUT = 10
 """Seconds for all attempts to connect."""
 ATTEMPT_TIMEOUT = 2
@@ -59,16 +55,12 @@ IDLE = 5.0
 """Seconds without a call after which a connection is tested before the next one."""
 NO_RESPONSE = "a call got no response"
 
-# Poolers invent the pid. Behind one, any session of the login may be running the call.
 PROBE = sql.SQL("""
     set local role none;
-    select extract(epoch from pg_postmaster_start_time())::text, pg_is_in_recovery(), exists (
+    select pg_backend_pid(), extract(epoch from pg_postmaster_start_time())::text,
+        pg_is_in_recovery(), exists (
         select from pg_stat_activity
-        where pid <> pg_backend_pid()
-            and case
-                when {is_direct} or {pid} in (select pid from pg_stat_activity) then pid = {pid}
-                else usename = session_user and datname = current_database()
-            end
+        where pid = {pid} and pid <> pg_backend_pid()
             and case
                 when state like 'idle%' then state_change > now() - {idle} * interval '1 second'
                 when wait_event = 'ClientRead' then {may_upload}
@@ -168,6 +160,11 @@ class Session:
     isolation: str = ""
     statement_timeout: float = 0
 
+    @property
+    def is_pooled(self) -> bool:
+        """Like is_direct, false until the server has answered."""
+        return bool(self.server) and not self.is_direct
+
 
 class Finding(Enum):
     """The result of probing a stalled call."""
@@ -200,6 +197,7 @@ class Watched(psycopg.BaseConnection[Any]):
     def _watch(self, steps: Generator[Any, Any, T]) -> Generator[Any, Any, T]:
         """psycopg resumes a waiting operation ten times a second, with no event if none came."""
         stall: Stall | None = None
+        is_suspended = False
         try:
             wanted = next(steps)
             while True:
@@ -212,14 +210,21 @@ class Watched(psycopg.BaseConnection[Any]):
                     stall = Stall(self)
                 elif stall.is_hopeless():
                     self.give_up()
+                elif not is_suspended:
+                    is_suspended = suspend_user_timeout(self)
                 wanted = steps.send(event)
         except StopIteration as end:
             result: T = end.value
             return result
-        except psycopg.OperationalError as error:
-            if self.has_given_up:
+        except psycopg.Error as error:
+            if self.has_given_up and isinstance(error, psycopg.OperationalError):
                 raise psycopg.OperationalError(NO_RESPONSE) from error
+            if self.broken and not is_connection_lost(error):
+                error.add_note(LOST)
             raise
+        finally:
+            if is_suspended:
+                restore_user_timeout(self)
 
 
 class WatchedConnection(Watched, psycopg.Connection[Any]):
@@ -331,6 +336,9 @@ class Stall:
         connection, now = self._connection, monotonic()
         if connection.max_silence is not None:
             return now - self._began >= connection.max_silence
+        # A pooler may queue the probe's login too. A monitor reports that as an outage.
+        if connection.session.is_pooled and not _is_monitor.get():
+            return False
         if self._finding is Finding.LOST:
             return True
         # One timeout proves little, since the DSN may have a short connect_timeout.
@@ -361,15 +369,17 @@ def _probe(dsn: Dsn, session: Session, pid: int, stalled_for: float) -> Finding:
     with closing(other):
         other.max_silence = ATTEMPT_TIMEOUT
         statement = PROBE.format(
-            is_direct=session.is_direct,
             pid=pid,
             idle=STALL / 2,
             may_upload=stalled_for < STALLED_UPLOAD,
         )
         cursor = other.execute(statement)
         cursor.nextset()
-        [(server, is_standby, is_working)] = cursor.fetchall()
-    if not (session.is_direct and server == session.server):
+        [(own_pid, server, is_standby, is_working)] = cursor.fetchall()
+        is_pooled = session.is_pooled if session.server else own_pid != other.info.backend_pid
+    if is_pooled:
+        return Finding.UNKNOWN
+    if server != session.server:
         if is_standby or session.is_standby:  # a load balancer may have chosen another replica
             return Finding.UNKNOWN
         if session.is_direct:  # another primary has taken over
@@ -419,10 +429,7 @@ def _discard(attempt: Future[Any] | asyncio.Future[Any]) -> None:
 def abort(connection: psycopg.BaseConnection[Any] | None) -> None:
     """Aborts a wait for the server now. Cancelling the query would wait for the server too."""
     if connection is not None:
-        with (
-            suppress(OSError, psycopg.Error),
-            socket.socket(fileno=socket.dup(connection.fileno())) as duplicate,
-        ):
+        with suppress(OSError, psycopg.Error), socket_of(connection) as duplicate:
             duplicate.shutdown(socket.SHUT_RDWR)
 
 

@@ -54,7 +54,7 @@ class Consumer:
         return Health(is_live, is_live and is_claiming and context.database.is_responsive)
 
     async def connect(self) -> None:
-        """Connects. An error here means a misconfiguration, so nothing is retried."""
+        """Checks the database and registers with it. Safe to repeat."""
         require_version(await self.context.database.client.version(), OLDEST_DATABASE)
         self._may_be_listed = True  # also if the call is cancelled
         try:

@@ -15,6 +15,7 @@ from psycopg.errors import Diagnostic
 
 from pgbaton._client.aio.caller import OwnConnection
 from pgbaton._client.aio.client import AsyncClient
+from pgbaton._connection.loss import is_connection_lost
 from pgbaton._connection.policy import (
     MAX_RETRY_DELAY,
     NO_RESPONSE,
@@ -111,6 +112,18 @@ class Database(OwnConnection):
                     self._log.worker(logging.INFO, "found database", "can use the database again")
                 return result
 
+    async def first_call(self, call: Callable[[], Awaitable[T]]) -> T:
+        """Raises any error as a misconfiguration, unless a server was reached and then lost."""
+        try:
+            return await call()
+        except psycopg.Error as error:
+            if (task := asyncio.current_task()) and task.cancelling():
+                raise asyncio.CancelledError from error
+            if not (self.address and is_connection_lost(error)):
+                raise
+            self._note_outage(error)
+        return await self.retrying(call)
+
     def abort(self) -> None:
         """Fails the call in progress, without the warning about a lost database."""
         abort(self._connection)
@@ -138,6 +151,8 @@ class Database(OwnConnection):
             await connection.execute(
                 "select set_config('statement_timeout', %s, false)", [milliseconds]
             )
+        else:  # statement_timeout does not count the time in a pooler's queue
+            self._timeout = max(self._timeout, self._call_timeout)
 
     def _start_timer(self, seconds: float) -> None:
         self._timer = asyncio.get_running_loop().call_later(seconds, self._time_out)

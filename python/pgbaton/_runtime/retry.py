@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import psycopg
 
+from pgbaton._connection.loss import is_connection_lost
+
 TRANSIENT = ("08", "40", "53", "57")
 """SQLSTATE classes of transient errors: connection, rollback, resources, operator intervention."""
 STANDBY = "25006"
@@ -22,8 +24,8 @@ def is_conflict(error: psycopg.Error) -> bool:
 
 
 def passes(error: psycopg.Error) -> bool:
-    """Whether the same call may succeed later. No SQLSTATE means that the connection broke."""
-    code = error.sqlstate
-    if code is None:
-        return isinstance(error, psycopg.OperationalError)
+    """Whether the same call may succeed later."""
+    if is_connection_lost(error):
+        return True
+    code = error.sqlstate or ""
     return code[:2] in TRANSIENT or code in (STANDBY, psycopg.errors.LockNotAvailable.sqlstate)

@@ -130,8 +130,9 @@ class Supervisor:
     async def _start(self) -> None:
         first = self.consumers[0].context
         try:
-            for consumer in self.consumers:
-                await consumer.connect()
+            await first.database.first_call(self.consumers[0].connect)
+            for consumer in self.consumers[1:]:
+                await consumer.context.database.retrying(consumer.connect)
             if self._life is not None:
                 self._app.state = await self._app.call(self._life.begin())
             await start_timers(first)

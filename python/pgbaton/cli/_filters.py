@@ -10,6 +10,7 @@ from typing import Annotated, Any, ParamSpec, cast, get_type_hints
 import psycopg
 import typer
 
+from pgbaton._connection.loss import is_connection_lost
 from pgbaton._serde.arguments import JobSearch
 from pgbaton._serde.json_text import JsonText, write
 from pgbaton.cli._errors import fail, say
@@ -184,7 +185,7 @@ def act(
         except KeyboardInterrupt:
             fail(f"interrupted: {what} {jobs_text(done)}, the others are unchanged")
         except psycopg.Error as error:
-            is_lost = error.sqlstate is None or error.sqlstate[:3] in ("080", "57P")
+            is_lost = is_connection_lost(error)
             last = " The step in progress may have been done, too." if is_lost else ""
             if done or is_lost:
                 said = f"{what} {jobs_text(done)} before it failed."

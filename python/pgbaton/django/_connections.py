@@ -70,7 +70,8 @@ class ThreadsConnection:
             try:
                 yield wrapper.connection
             except psycopg.Error as error:
-                if isinstance(error, psycopg.OperationalError | psycopg.InterfaceError):
+                is_lost = wrapper.connection is not None and wrapper.connection.closed
+                if is_lost or isinstance(error, psycopg.OperationalError | psycopg.InterfaceError):
                     wrapper.errors_occurred = True
                 elif isinstance(error, psycopg.errors.ReadOnlySqlTransaction):
                     # Close after the request, so that the next finds the primary.

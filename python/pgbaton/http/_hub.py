@@ -15,6 +15,7 @@ from pgbaton._client.aio.client import AsyncClient
 from pgbaton._client.claim_loop import MAX_WAIT, ClaimLoop
 from pgbaton._connection.idle import POLL
 from pgbaton._connection.listener import Listener
+from pgbaton._connection.loss import is_connection_lost
 from pgbaton._connection.policy import retry_delays
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton.models import ClaimedJob, Exchange, JobReport, Sleep
@@ -157,15 +158,17 @@ class Hub(ClaimLoop):
             try:
                 await self._step()
                 delays = retry_delays(POLL)
-            except (psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction) as error:
+            except psycopg.Error as error:
+                outages = (psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction)
+                if not (isinstance(error, outages) or is_connection_lost(error)):
+                    log.warning("closing the streams of %s: %s", self.queue, error)
+                    self._end_streams()
+                    continue
                 log.warning("streams of %s are waiting: %s", self.queue, error)
                 if not self.streams:
                     self._to_release.clear()  # the leases will expire
                     return
                 await asyncio.sleep(next(delays))
-            except psycopg.Error as error:
-                log.warning("closing the streams of %s: %s", self.queue, error)
-                self._end_streams()
             except Exception:
                 # Otherwise readers would get pings but never a message.
                 log.exception("closing the streams of %s", self.queue)

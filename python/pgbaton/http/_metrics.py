@@ -12,6 +12,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
+from pgbaton._connection.loss import is_connection_lost
 from pgbaton._connection.policy import Dsn, WithRole, monitoring
 from pgbaton.client import Client
 from pgbaton.http._hub import Hub
@@ -62,7 +63,9 @@ def exposition(dsn: Dsn, role: str | None, streams: Streams) -> bytes:
     with monitoring(), Client(WithRole(dsn, role)) as client:
         try:
             client.live_stats()  # raises if the caller may not monitor
-        except psycopg.OperationalError:
+        except psycopg.Error as error:
+            if not (isinstance(error, psycopg.OperationalError) or is_connection_lost(error)):
+                raise
             registry.register(Down())
         else:
             registry.register(Collector(client))

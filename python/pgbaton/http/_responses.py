@@ -10,6 +10,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 
+from pgbaton._connection.loss import is_connection_lost
 from pgbaton._serde.json_text import members_of, read, write
 
 log = logging.getLogger("pgbaton.http")
@@ -52,6 +53,8 @@ def refusal(status: int, message: str, **more: Any) -> Response:
 
 def status_of(error: psycopg.Error) -> int:
     """The HTTP status of a database error: 4xx for the caller's mistakes, 503 if transient."""
+    if is_connection_lost(error):
+        return 503
     code = error.sqlstate
     if code in STATUS:
         return STATUS[code]

@@ -8,6 +8,7 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
+from contextvars import ContextVar
 from datetime import timedelta
 from itertools import islice
 from types import SimpleNamespace
@@ -350,7 +351,9 @@ def test_a_refused_probe_ends_no_call(dsn, conn, findings):
 
 
 def test_a_probe_that_waits_in_a_pooler_ends_no_call(dsn, conn, findings, monkeypatch):
+    """Only monitors probe there."""
     monkeypatch.setattr(policy, "ATTEMPT_TIMEOUT", 0.3)
+    monkeypatch.setattr(policy, "_is_monitor", ContextVar("is_monitor", default=True))
     with bouncer_to(dsn) as through, Client(make_conninfo(through, connect_timeout=60)) as client:
         wait_for_a_lock(client, conn, findings)
     assert None in findings
@@ -363,13 +366,8 @@ def test_a_probe_that_reaches_another_server(dsn, conn, is_standby, finding):
     assert policy._probe(dsn, session, conn.info.backend_pid, 2).name == finding
 
 
-@pytest.mark.parametrize("is_pooled", [False, True])
-def test_a_call_on_a_dead_connection_raises_and_is_not_repeated(dsn, conn, findings, is_pooled):
-    with ExitStack() as stack:
-        conn.close()  # behind a pooler, it might be the session that runs the call
-        target = stack.enter_context(bouncer_to(dsn)) if is_pooled else dsn
-        proxy = stack.enter_context(closing(BlackHole(target)))
-        client = stack.enter_context(Client(make_conninfo(proxy.dsn, sslmode="disable")))
+def test_a_call_on_a_dead_connection_raises_and_is_not_repeated(proxy, findings):
+    with Client(proxy.dsn) as client:
         client.create_queue("mail")
         client._own._pings = False
         proxy.swallow()
