@@ -211,6 +211,7 @@ def cells(before: Counter[Cell], *, all_of_them: bool) -> list[Cell]:
 HOW = ["P0001", "23514", "22003", "left out"]
 WITHOUT_ROWS = {
     "sleepers": "moves numbers together; who is gone is a step of its own",
+    "lost events": "only adds events, which the sweep tries one by one",
     "sweep": "tries its parts by themselves",
     "clock": "only after the clock was set back: test_clock_set_back.py",
     "schedules": "tries each by itself",
