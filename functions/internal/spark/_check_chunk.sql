@@ -11,6 +11,13 @@ declare
     v_waits jsonb[];
 begin
     perform pgbaton._check_batch(queue, chunk.payloads, chunk.singleton_keys);
+    -- Each task has a new session, which would have to plan all statements below.
+    if num_nonnulls(
+        chunk.priorities, chunk.job_types, chunk.tags, chunk.run_ats, chunk.dedup_ids, chunk.order_nos, afters,
+        on_faileds
+    ) = 0 then
+        return null;
+    end if;
     perform
         pgbaton._check_flat(o.name, o.dimensions),
         pgbaton._check_same_length('payloads', cardinality(chunk.payloads), o.name, o.length)

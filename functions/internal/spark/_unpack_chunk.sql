@@ -8,15 +8,23 @@ declare
     v_chunk pgbaton.spark_chunk;
 begin
     v_chunk.run_id := run_id;
-    v_chunk.payloads := pgbaton._unpack(packed[1])::jsonb[];
+    -- Parsed row by row: a cast of the whole array would keep the parser's buffers of every row until its end. Escapes
+    -- are left, since JSON cannot contain byte 1.
+    if packed[1] is not null then
+        v_chunk.payloads := array(
+            select v.value::jsonb from (select unnest(pgbaton._split_packed(packed[1]))) as v (value)
+        );
+    end if;
     v_chunk.singleton_keys := pgbaton._unpack(packed[2]);
     v_chunk.priorities := pgbaton._unpack(packed[3])::integer[];
     v_chunk.job_types := pgbaton._unpack(packed[4]);
     v_chunk.tags := pgbaton._unpack(packed[5]);
-    -- Parsed as an interval: multiplying one would round through double precision.
-    select array_agg(timestamptz 'epoch' + (u.micros || ' microseconds')::interval order by u.ordinal)
-    into v_chunk.run_ats
-    from unnest(pgbaton._unpack(packed[6])::bigint[]) with ordinality as u (micros, ordinal);
+    if packed[6] is not null then
+        -- Parsed as an interval: multiplying one would round through double precision.
+        select array_agg(timestamptz 'epoch' + (u.micros || ' microseconds')::interval order by u.ordinal)
+        into v_chunk.run_ats
+        from unnest(pgbaton._unpack(packed[6])::bigint[]) with ordinality as u (micros, ordinal);
+    end if;
     v_chunk.dedup_ids := pgbaton._unpack(packed[7]);
     v_chunk.waits := pgbaton._check_chunk(queue, v_chunk, pgbaton._unpack(packed[8]), pgbaton._unpack(packed[9]));
     return v_chunk;
