@@ -38,6 +38,9 @@ OF_SPARK: list[dict[str, str]] = [
         "spark.sql.legacy.timeParserPolicy": "LEGACY",
     },
     {
+        "spark.sql.ansi.doubleQuotedIdentifiers": "true",
+        "spark.sql.ansi.enforceReservedKeywords": "true",
+        "spark.sql.parser.escapedStringLiterals": "true",
         "spark.sql.caseSensitive": "true",
         "spark.sql.session.timeZone": "+05:30",
         "spark.sql.timestampType": "TIMESTAMP_NTZ",

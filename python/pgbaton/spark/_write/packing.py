@@ -1,80 +1,81 @@
-"""Packs rows into the chunks of the view spark_inbox, with built-in Spark functions only."""
+"""Packs rows into the chunks of the view spark_inbox, with built-in Spark functions only.
+
+The expressions are SQL text, because each operation on a Column costs a dozen calls into the JVM.
+They spell special characters with chr(), since a session's settings change how literals are read.
+"""
 
 from __future__ import annotations
 
-from pyspark.sql import Column, DataFrame, Window
+from pyspark.sql import DataFrame, Window
 from pyspark.sql import functions as F
 
-from pgbaton.spark._rows import JobRows
+from pgbaton.spark._rows import PREFIX, JobRows
 from pgbaton.spark._write.partitions import LABEL, partition_number, partitioned
 
-ESCAPE = "\x01"
-END, NULL, ESCAPED = (ESCAPE + code for code in ",ne")
+ESCAPE, QUOTE, BACKSLASH = (f"chr({ord(character)})" for character in '\x01"\\')
+END, NULL, ESCAPED = (f"{ESCAPE} || '{code}'" for code in ",ne")
 # A chunk has at most 2,048 units of 128 bytes plus one row; a row takes at least one unit. Spark
 # aggregates 128 chunks of a task in memory and spills the rest.
 UNIT_BITS = 7
 CHUNK_BITS = 11
 NUMBER_BITS = 31
+TOTAL = "__pgbaton_total"
 
 
 def numbered(jobs: JobRows, partitions: int) -> DataFrame:
     """The jobs with `part`, their `row` in it from 1, and their `chunk`."""
-    sizes = [F.coalesce(F.octet_length(_text(n, jobs.column(n))), F.lit(0)) for n in jobs.names]
-    units = F.shiftright(sum(sizes, F.lit(0).cast("bigint")), UNIT_BITS) + 1
+    sizes = (f"coalesce(octet_length({_text(name, PREFIX + name)}), 0L)" for name in jobs.names)
+    units = f"shiftright({' + '.join(sizes)}, {UNIT_BITS}) + 1"
     so_far = (
         Window.partitionBy(LABEL)
         .orderBy(*jobs.order)
         .rowsBetween(Window.unboundedPreceding, Window.currentRow)
     )
     # One sum counts both units and rows: two window functions could each draw a random order.
-    total = F.sum(F.shiftleft(units, NUMBER_BITS) + 1).over(so_far)
-    summed = partitioned(jobs, partitions).select(LABEL, total.alias("total"), *jobs.columns())
-    return summed.select(
+    total = F.expr(f"sum(shiftleft({units}, {NUMBER_BITS}) + 1)").over(so_far)
+    summed = partitioned(jobs, partitions).withColumn(TOTAL, total)
+    return summed.selectExpr(
         LABEL,
-        *jobs.names,
-        partition_number(partitions).alias("part"),
-        F.col("total").bitwiseAND(2**NUMBER_BITS - 1).cast("int").alias("row"),
-        F.shiftright("total", NUMBER_BITS + CHUNK_BITS).alias("chunk"),
+        *(f"{PREFIX}{name} as {name}" for name in jobs.names),
+        f"{partition_number(partitions)} as part",
+        f"int({TOTAL} & {2**NUMBER_BITS - 1}) as `row`",
+        f"shiftright({TOTAL}, {NUMBER_BITS + CHUNK_BITS}) as chunk",
     )
 
 
 def packed(rows: DataFrame, names: list[str], partitions: int) -> DataFrame:
     """One row for each chunk of `numbered` rows. The order in which chunks arrive is irrelevant."""
-    values = [_replace(_text(name, F.col(name)), ESCAPE, ESCAPED).alias(name) for name in names]
-    chunks = (
-        rows.select(LABEL, "chunk", F.struct("row", *values).alias("job"))
-        .groupBy(LABEL, "chunk")
-        .agg(F.sort_array(F.collect_list("job")).alias("jobs"))
+    values = ", ".join(f"{_escaped(_text(name, name))} as {name}" for name in names)
+    jobs = F.expr(f"sort_array(collect_list(struct(`row`, {values}))) as jobs")
+    chunks = rows.groupBy(F.expr(LABEL), F.expr("chunk")).agg(jobs)
+    return chunks.selectExpr(
+        f"{partition_number(partitions)} as part",
+        "jobs[0].`row` as first_row",
+        # As bytes, because Java would replace invalid UTF-8 before the database can refuse it.
+        *(f"binary(array_join(jobs.{n}, {END}, {NULL}) || {END}) as packed_{n}" for n in names),
     )
-    # As bytes, because Java would replace invalid UTF-8 before the database can refuse it.
-    columns = [
-        F.concat(F.array_join(f"jobs.{name}", END, NULL), F.lit(END))
-        .cast("binary")
-        .alias(f"packed_{name}")
-        for name in names
-    ]
-    first_row = F.col("jobs")[0]["row"].alias("first_row")
-    return chunks.select(partition_number(partitions).alias("part"), first_row, *columns)
 
 
-def _text(name: str, column: Column) -> Column:
+def _text(name: str, column: str) -> str:
     if name == "run_at":
-        return F.unix_micros(column).cast("string")
+        return f"string(unix_micros({column}))"
     if name in ("tags", "after"):
-        elements = F.array_join(F.transform(column, _quoted), ",", "NULL")
-        return F.concat(F.lit("{"), elements, F.lit("}"))
+        elements = f"transform({column}, element -> {_quoted('element')})"
+        return f"'{{' || array_join({elements}, ',', 'NULL') || '}}'"
     return _plain(column)
 
 
-def _plain(column: Column) -> Column:
+def _plain(value: str) -> str:
     """As text without a collation, under which control characters might be ignored."""
-    return column.cast("string").cast("binary").cast("string")
+    return f"string(binary(string({value})))"
 
 
-def _quoted(element: Column) -> Column:
-    escaped = _replace(_replace(_plain(element), "\\", "\\\\"), '"', '\\"')
-    return F.concat(F.lit('"'), escaped, F.lit('"'))
+def _quoted(element: str) -> str:
+    text = _plain(element)
+    for special in (BACKSLASH, QUOTE):
+        text = f"replace({text}, {special}, {BACKSLASH} || {special})"
+    return f"{QUOTE} || {text} || {QUOTE}"
 
 
-def _replace(text: Column, old: str, new: str) -> Column:
-    return F.replace(text, F.lit(old), F.lit(new))
+def _escaped(text: str) -> str:
+    return f"replace({text}, {ESCAPE}, {ESCAPED})"

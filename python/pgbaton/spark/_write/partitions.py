@@ -8,7 +8,7 @@ from pyspark.sql import Column, DataFrame
 from pyspark.sql import functions as F
 
 from pgbaton.spark._jdbc import is_connect
-from pgbaton.spark._rows import ROW, JobRows
+from pgbaton.spark._rows import PREFIX, ROW, JobRows
 
 LABEL = "__pgbaton_label"
 # monotonically_increasing_id has the partition above this many bits, and the row below.
@@ -22,10 +22,10 @@ def partitioned(jobs: JobRows, partitions: int) -> DataFrame:
     Neither depends on the order of rows, which may change when Spark recomputes a stage.
     """
     if "singleton_key" in jobs.names:
-        source = F.hash(jobs.column("singleton_key").cast("binary"))
+        source = f"hash(binary({PREFIX}singleton_key))"
     else:
-        source = F.shiftright(ROW, ROW_BITS)
-    return by_number(jobs.frame, partitions, F.pmod(source, F.lit(partitions)))
+        source = f"shiftright({ROW}, {ROW_BITS})"
+    return by_number(jobs.frame, partitions, F.expr(f"pmod({source}, {partitions})"))
 
 
 def has_at_most(df: DataFrame, partitions: int) -> bool:
@@ -54,9 +54,9 @@ def by_number(df: DataFrame, partitions: int, number: Column) -> DataFrame:
     return df.withColumn(LABEL, listed[number.cast("int")]).repartition(partitions, LABEL)
 
 
-def partition_number(partitions: int) -> Column:
-    """The number that `by_number` was given for a row."""
-    return F.pmod(F.hash(LABEL), F.lit(partitions))
+def partition_number(partitions: int) -> str:
+    """The number that `by_number` was given for a row, as SQL."""
+    return f"pmod(hash({LABEL}), {partitions})"
 
 
 def _spark_hash(value: int) -> int:
