@@ -7,6 +7,7 @@ take turns, so that what else the machine does falls on all of them.
 from __future__ import annotations
 
 import argparse
+import re
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -43,6 +44,8 @@ class Way:
 
     name: str
     run: Callable[[DataFrame, str], None]
+    baseline: Way | None = None
+    """Plain JDBC with the same indexes and order."""
 
 
 def to_plain(df: DataFrame, dsn: str) -> None:
@@ -51,6 +54,11 @@ def to_plain(df: DataFrame, dsn: str) -> None:
 
 def to_indexed(df: DataFrame, dsn: str) -> None:
     write_jdbc(df, dsn, "public.indexed")
+
+
+def to_keyed(df: DataFrame, dsn: str) -> None:
+    ordered = df.repartition(PARTITIONS, "key").sortWithinPartitions("key", "n")
+    write_jdbc(ordered.withColumnRenamed("key", "singleton_key"), dsn, "public.keyed")
 
 
 def to_inbox(df: DataFrame, dsn: str) -> None:
@@ -94,20 +102,21 @@ def read_finished(df: DataFrame, dsn: str) -> None:
     history.write.format("noop").mode("overwrite").save()
 
 
+INDEXED = Way("plain `df.write.jdbc`, primary key", to_indexed)
+KEYED = Way("plain `df.write.jdbc`, sorted, two indexes", to_keyed)
+FLAT = Way("`spark.read.jdbc` of a flat table", read_flat)
 WRITING = [
     Way("plain `df.write.jdbc`, no index", to_plain),
-    Way("plain `df.write.jdbc`, primary key", to_indexed),
-    Way("view `enqueue_inbox` over JDBC", to_inbox),
-    Way("data source", to_data_source),
-    Way('`enqueue`, "jdbc"', without_order("jdbc")),
-    Way('`enqueue`, "datasource"', without_order("datasource")),
-    Way('`enqueue` in order per key, "jdbc"', in_order("jdbc")),
-    Way('`enqueue` in order per key, "datasource"', in_order("datasource")),
+    INDEXED,
+    Way('`enqueue`, "jdbc"', without_order("jdbc"), INDEXED),
+    Way('`enqueue`, "datasource"', without_order("datasource"), INDEXED),
+    Way("data source", to_data_source, INDEXED),
+    Way("view `enqueue_inbox` over JDBC", to_inbox, INDEXED),
+    KEYED,
+    Way('`enqueue` in order per key, "jdbc"', in_order("jdbc"), KEYED),
+    Way('`enqueue` in order per key, "datasource"', in_order("datasource"), KEYED),
 ]
-READING = [
-    Way("`spark.read.jdbc` of a flat table", read_flat),
-    Way("`read_history`", read_finished),
-]
+READING = [FLAT, Way("`read_history`", read_finished, FLAT)]
 
 
 @contextmanager
@@ -141,6 +150,8 @@ def fresh_database(server: Server) -> str:
             " singleton_key text, job_type text, tags text[], run_at timestamptz)"
         )
         conn.execute("create table public.indexed (id bigserial primary key, like public.plain)")
+        conn.execute("create table public.keyed (id bigserial primary key, like public.plain)")
+        conn.execute("create index on public.keyed (singleton_key, id)")
     return dsn
 
 
@@ -158,9 +169,16 @@ def fill_history(df: DataFrame, dsn: str) -> None:
         conn.execute("vacuum analyze")
 
 
-def measure(rows: int, repetitions: int) -> dict[str, float]:
+def selected(ways: list[Way], pattern: str) -> list[Way]:
+    """Those whose name matches, and their baselines."""
+    found = [way for way in ways if re.search(pattern, way.name)]
+    return [way for way in ways if any(way in (one, one.baseline) for one in found)]
+
+
+def measure(rows: int, repetitions: int, pattern: str) -> dict[str, float]:
     """Seconds of each way, the median of its repetitions."""
     times: dict[str, list[float]] = {}
+    writing, reading = selected(WRITING, pattern), selected(READING, pattern)
     with spark_session() as spark, temporary_server(settings=SETTINGS) as server:
         df = spark.range(0, rows, 1, PARTITIONS).selectExpr(
             "'mail' as queue",
@@ -169,13 +187,14 @@ def measure(rows: int, repetitions: int) -> dict[str, float]:
             "id as n",
         )
         dsn = fresh_database(server)
-        for way in WRITING:
+        for way in writing:
             way.run(df.limit(1000), dsn)  # Java and Python get warm
-        for way in WRITING * repetitions:
+        for way in writing * repetitions:
             dsn = fresh_database(server)
             note(times, way, df, dsn)
-        fill_history(df, dsn := fresh_database(server))
-        for way in READING * repetitions:
+        if reading:
+            fill_history(df, dsn := fresh_database(server))
+        for way in reading * repetitions:
             note(times, way, df, dsn)
     return {name: median(seconds) for name, seconds in times.items()}
 
@@ -189,12 +208,12 @@ def note(times: dict[str, list[float]], way: Way, df: DataFrame, dsn: str) -> No
 
 
 def table(seconds: dict[str, float], rows: int) -> str:
-    lines = ["| way | rows/s | of the baseline |", "|---|---:|---:|"]
-    for ways in (WRITING, READING):
-        baseline = seconds[ways[0].name]
-        for way in ways:
-            share = "" if way is ways[0] else f"{baseline / seconds[way.name]:.2f}"
-            lines.append(f"| {way.name} | {rows / seconds[way.name]:,.0f} | {share} |")
+    lines = ["| way | rows/s | ratio | baseline |", "|---|---:|---:|---|"]
+    for way in WRITING + READING:
+        if own := seconds.get(way.name):
+            base = way.baseline
+            ratio = f"{seconds[base.name] / own:.2f} | {base.name}" if base else "|"
+            lines.append(f"| {way.name} | {rows / own:,.0f} | {ratio} |")
     return "\n".join(lines)
 
 
@@ -202,5 +221,6 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", type=int, default=1_000_000)
     parser.add_argument("--repetitions", type=int, default=3)
+    parser.add_argument("--ways", default="", metavar="REGEX", help="only these, with baselines")
     given = parser.parse_args()
-    print(table(measure(given.rows, given.repetitions), given.rows))
+    print(table(measure(given.rows, given.repetitions, given.ways), given.rows))
