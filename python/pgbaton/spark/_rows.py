@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+import logging
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias
@@ -13,6 +15,8 @@ from pyspark.sql.types import (
     ArrayType,
     BooleanType,
     DataType,
+    DoubleType,
+    FloatType,
     IntegralType,
     MapType,
     NullType,
@@ -25,6 +29,7 @@ from pyspark.sql.types import (
 from pgbaton.spark._compat import VariantType, error_condition, split_sort_order
 
 ColumnOrName: TypeAlias = Column | str
+log = logging.getLogger("pgbaton.spark")
 
 # Types that Spark formats the same way as a map key and as a value.
 KEYS_OF_JSON = (StringType, NumericType, BooleanType)
@@ -59,9 +64,16 @@ class Wanted:
     job_type: ColumnOrName | None = None
     tags: Sequence[str] | ColumnOrName | None = None
     run_at: ColumnOrName | None = None
-    dedup: ColumnOrName | None = None
+    dedup: ColumnOrName | Sequence[ColumnOrName] | None = None
     after: Sequence[int] | ColumnOrName | None = None
     on_failed: str | Column = "wait"
+    _warnings: set[str] = dataclasses.field(default_factory=set)
+
+    def warn_once(self, message: str) -> None:
+        """Once for all batches of a stream."""
+        if message not in self._warnings:
+            self._warnings.add(message)
+            log.warning("pgbaton: %s", message)
 
 
 @dataclass(frozen=True)
@@ -122,20 +134,40 @@ def _columns(df: DataFrame, wanted: Wanted) -> dict[str, Column]:
     if wanted.run_at is not None:
         columns["run_at"] = _typed(df, "run_at", wanted.run_at, TimestampType)
     if wanted.dedup is not None:
-        columns["dedup_id"] = _typed(df, "dedup", wanted.dedup, None).cast("string")
+        columns["dedup_id"] = _dedup_id(_texts(df, wanted, "dedup"))
     columns |= _waits(df, wanted.after, wanted.on_failed)
     if wanted.key is not None:
-        columns["singleton_key"] = _key(df, wanted.key)
+        columns["singleton_key"] = _joined(_texts(df, wanted, "key"))
     return columns
 
 
-def _key(df: DataFrame, key: ColumnOrName | Sequence[ColumnOrName]) -> Column:
-    """The text of one column, or a JSON array of the texts of several."""
-    given = key if isinstance(key, Sequence) and not isinstance(key, str) else [key]
-    texts = [_typed(df, "key", column, None).cast("string") for column in given]
-    if not texts:
-        raise ValueError("key is an empty list: pass at least one column")
+def _texts(df: DataFrame, wanted: Wanted, name: str) -> list[Column]:
+    """The columns of the argument `key` or `dedup`, as text."""
+    given = getattr(wanted, name)
+    listed = given if isinstance(given, Sequence) and not isinstance(given, str) else [given]
+    columns = [_typed(df, name, column, None) for column in listed]
+    if not columns:
+        raise ValueError(f"{name} is an empty list: pass at least one column")
+    for column in df.select(*columns).schema:
+        # Not converted: a different text would separate these jobs from earlier ones of their key.
+        if isinstance(column.dataType, DoubleType | FloatType):
+            wanted.warn_once(
+                f'{name} column "{column.name}" is a {column.dataType.simpleString()}, so 12345678'
+                ' becomes "1.2345678E7", and large ids may collide. pandas makes doubles of'
+                " integers if one is missing. Cast the column to bigint, or to string to keep"
+                " this text."
+            )
+    return [column.cast("string") for column in columns]
+
+
+def _joined(texts: list[Column]) -> Column:
+    """One text as it is, or a JSON array of several."""
     return texts[0] if len(texts) == 1 else F.to_json(F.array(*texts))
+
+
+def _dedup_id(texts: list[Column]) -> Column:
+    """Null if a part is null, or rows that lack their id would be dropped as duplicates."""
+    return texts[0] if len(texts) == 1 else F.when(F.concat(*texts).isNotNull(), _joined(texts))
 
 
 def _waits(

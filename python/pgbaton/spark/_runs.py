@@ -20,11 +20,13 @@ from pgbaton.models import JobProgress
 from pgbaton.spark import _databases
 from pgbaton.spark._dsn import HAS_PROGRESS, Target
 from pgbaton.spark._errors import plain_errors
+from pgbaton.spark._field_names import renamer
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, IdRange, check_partitions
 from pgbaton.spark._remaining import UNFINISHED, blocked_by, count
-from pgbaton.spark._typed import parsed
+from pgbaton.spark._typed import data_type, parsed
 from pgbaton.spark._views import OUTCOME, csv_list, schema_of
 from pgbaton.spark._workers import require_workers
+from pgbaton.spark._write.enqueue import Enqueued
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -72,13 +74,14 @@ class RunReport:
 
 
 @plain_errors()
-def run_report(dsn: str | Sequence[str], run_id: str) -> list[RunReport]:
+def run_report(dsn: str | Sequence[str], run_id: str | Enqueued) -> list[RunReport]:
     """The progress of a run: jobs by state, errors of those that failed, how long they took.
 
     Args:
         dsn (str | list[str]): connection string or URL of a role that is in pgbaton_producer.
             With a list, all are read, and `database` has the index of each.
-        run_id (str): the run, as in `Enqueued.run_id`; of a micro-batch "stream_id:number".
+        run_id (str | Enqueued): what `enqueue` returned, or its run_id; of a micro-batch
+            "stream_id:number".
 
     Returns:
         list[RunReport]: one for each queue that got jobs of it.
@@ -86,6 +89,7 @@ def run_report(dsn: str | Sequence[str], run_id: str) -> list[RunReport]:
     Raises:
         psycopg.errors.UndefinedObject: there is no such run.
     """
+    run_id = _run_id(run_id)
     dsns = enumerate(_databases.listed(dsn))
     return [report for number, each in dsns for report in _reports(each, run_id, number)]
 
@@ -110,7 +114,7 @@ def _errors(found: list[dict[str, Any]]) -> list[ErrorCount]:
 def wait(
     spark: SparkSession,
     dsn: str | Sequence[str],
-    run_id: str,
+    run_id: str | Enqueued,
     *,
     timeout: timedelta | None = None,
     partitions: int = DEFAULT_PARTITIONS,
@@ -130,7 +134,7 @@ def wait(
         spark (SparkSession): the session that reads.
         dsn (str | list[str]): connection string or URL of a role that is in pgbaton_producer.
             With a list, all are read, and `database` has the index of each.
-        run_id (str): the run, as in `Enqueued.run_id`.
+        run_id (str | Enqueued): what `enqueue` returned, or its run_id.
         timeout (timedelta): how long to wait; default as long as it takes. Zero checks once.
         partitions (int): maximum number of tasks that read the outcomes in parallel.
         until_resumed (bool): keep waiting for the jobs of a paused queue or key; default true.
@@ -148,13 +152,15 @@ def wait(
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
     check_partitions(partitions)
+    run_id = _run_id(run_id)
+    kinds = _kinds(spark, payload=payload_schema, result=result_schema)  # raises before the wait
     deadline = None if timeout is None else time.monotonic() + timeout.total_seconds()
     for target in _targets(dsn):
         for cause in _wait_for(target, run_id, deadline, until_resumed):
             log.warning('pgbaton: run "%s" has jobs that need an operator: %s', run_id, cause)
     return outcomes(
         spark, dsn, run_id, partitions=partitions, include_duplicates=include_duplicates,
-        payload_schema=payload_schema, result_schema=result_schema,
+        payload_schema=kinds.get("payload"), result_schema=kinds.get("result"),
     )  # fmt: skip
 
 
@@ -162,7 +168,7 @@ def wait(
 def outcomes(
     spark: SparkSession,
     dsn: str | Sequence[str],
-    run_id: str,
+    run_id: str | Enqueued,
     *,
     partitions: int = DEFAULT_PARTITIONS,
     include_duplicates: bool = False,
@@ -175,13 +181,13 @@ def outcomes(
         spark (SparkSession): the session that reads.
         dsn (str | list[str]): connection string or URL of a role that is in pgbaton_producer.
             With a list, all are read, and `database` has the index of each.
-        run_id (str): the run, as in `Enqueued.run_id`.
+        run_id (str | Enqueued): what `enqueue` returned, or its run_id.
         partitions (int): maximum number of tasks that read in parallel.
         include_duplicates (bool): add a row for each dedup_id that an earlier job already had,
             with that job's outcome but no key or payload, and the column is_duplicate. Default
             false.
-        payload_schema (str | DataType): parse the payloads, such as "name string, age int". A value
-            that does not fit fails the action. Default: JSON text.
+        payload_schema (str | DataType): parse the payloads, such as "name string, age int". Names
+            match in any case. A value that does not fit fails the action. Default: JSON text.
         result_schema (str | DataType): the same for the results.
 
     Returns:
@@ -195,13 +201,36 @@ def outcomes(
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
     check_partitions(partitions)
+    run_id = _run_id(run_id)
+    kinds = _kinds(spark, payload=payload_schema, result=result_schema)
     require_workers(spark)
-    frames = (_outcomes(spark, t, run_id, partitions, include_duplicates) for t in _targets(dsn))
+    frames = (
+        _outcomes(spark, t, run_id, partitions, include_duplicates, kinds) for t in _targets(dsn)
+    )
     rows = _databases.combined(dsn, frames)
     # Last, so that `database` keeps its position.
     added = ["dedup_id", "is_duplicate"] if include_duplicates else ["dedup_id"]
     rows = rows.select(*(name for name in rows.columns if name not in added), *added)
-    return parsed(parsed(rows, "payload", payload_schema), "result", result_schema)
+    for name, kind in kinds.items():
+        rows = parsed(rows, name, kind)
+    return rows
+
+
+def _run_id(run: str | Enqueued) -> str:
+    if not isinstance(run, str | Enqueued):
+        raise TypeError(
+            f"run_id is of type {type(run).__name__}: pass what enqueue returned, or its run_id"
+        )
+    return run if isinstance(run, str) else run.run_id
+
+
+def _kinds(spark: SparkSession, **schemas: str | DataType | None) -> dict[str, DataType]:
+    """The types of the columns that have a schema."""
+    return {
+        name: data_type(spark, schema, f"{name}_schema")
+        for name, schema in schemas.items()
+        if schema is not None
+    }
 
 
 def _targets(dsn: str | Sequence[str]) -> list[Target]:
@@ -209,11 +238,17 @@ def _targets(dsn: str | Sequence[str]) -> list[Target]:
 
 
 def _outcomes(
-    spark: SparkSession, target: Target, run_id: str, partitions: int, include_duplicates: bool
+    spark: SparkSession,
+    target: Target,
+    run_id: str,
+    partitions: int,
+    include_duplicates: bool,
+    kinds: dict[str, DataType],
 ) -> DataFrame:
     def read(ranges: list[IdRange], are_duplicates: bool) -> DataFrame:
         return spark.range(0, len(ranges), 1, max(1, min(partitions, len(ranges)))).mapInArrow(
-            partial(_read_outcomes, target, run_id, ranges, are_duplicates), schema_of(OUTCOME)
+            partial(_read_outcomes, target, run_id, ranges, are_duplicates, kinds),
+            schema_of(OUTCOME),
         )
 
     own = read(_ranges(target, run_id, partitions), are_duplicates=False)
@@ -285,14 +320,22 @@ def _read_outcomes(
     run_id: str,
     ranges: list[IdRange],
     are_duplicates: bool,
+    kinds: dict[str, DataType],
     numbers: Iterator[pa.RecordBatch],
 ) -> Iterator[pa.RecordBatch]:
+    import pyarrow as pa
+
     from pgbaton.spark._arrow import read_batches
 
     schema = schema_of(OUTCOME)
+    renamers = {schema.names.index(name): renamer(kind) for name, kind in kinds.items()}
     for number in (n for batch in numbers for n in batch.column(0).to_pylist()):
         query = sql.SQL("select {} from pgbaton.spark_outcomes({}, {}, {}, {})").format(
             csv_list(schema), run_id, ranges[number].first, ranges[number].last, are_duplicates
         )
         with target.connect() as connection:
-            yield from read_batches(connection, query, schema)
+            for batch in read_batches(connection, query, schema):
+                columns = batch.columns
+                for at, rename in renamers.items():
+                    columns[at] = pa.array(map(rename, columns[at].to_pylist()), columns[at].type)
+                yield pa.RecordBatch.from_arrays(columns, schema=batch.schema)

@@ -7,19 +7,25 @@ from contextlib import suppress
 from pyspark.errors import ParseException
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
-from pyspark.sql.types import DataType, StructField, StructType
+from pyspark.sql.types import DataType, StringType, StructType
 
 
-def parsed(df: DataFrame, name: str, schema: str | DataType | None) -> DataFrame:
-    """A value that does not fit fails the action, instead of becoming null."""
-    if schema is None:
-        return df
+def parsed(jobs: DataFrame, name: str, kind: DataType) -> DataFrame:
+    """A value that does not fit fails the action with its job's id, instead of becoming null."""
     # from_json reads no scalars, except as members.
-    wrapper = StructType(
-        [StructField("value", data_type(df.sparkSession, schema, f"{name}_schema"))]
-    )
+    wrapper = StructType().add("value", kind).add("misfit", StringType())
     text = F.concat(F.lit('{"value":'), F.col(name), F.lit("}"))
-    return df.withColumn(name, F.from_json(text, wrapper, {"mode": "FAILFAST"})["value"])
+    jobs = jobs.withColumn(
+        name, F.from_json(text, wrapper, {"columnNameOfCorruptRecord": "misfit"})
+    )
+    message = F.format_string(
+        f"the {name} of job %s does not fit {name}_schema, %s: see it with `pgbaton job show`, and"
+        " correct the schema, or leave it out to get JSON text",
+        F.col("id"),
+        F.lit(kind.simpleString()),
+    )
+    checked = F.when(F.col(name)["misfit"].isNull(), F.col(name)["value"])
+    return jobs.withColumn(name, checked.otherwise(F.raise_error(message)))
 
 
 def data_type(spark: SparkSession, schema: str | DataType, argument: str) -> DataType:

@@ -198,7 +198,6 @@ def test_the_json_of_a_result(value, text):
         ("ab", T.ArrayType(T.StringType()), "a string"),
         (["?"], T.ArrayType(T.BinaryType()), r"payload\[\] is a string"),
         ({"a": 1}, T.MapType(T.LongType(), T.LongType()), "map<bigint,bigint>"),
-        ({"Amount": 1}, PAYMENT, 'a field "Amount", not "amount"'),
     ],
 )
 def test_a_payload_that_does_not_fit(value, kind, says):
@@ -206,6 +205,6 @@ def test_a_payload_that_does_not_fit(value, kind, says):
         typed(value, kind, "payload")
 
 
-def test_missing_fields_are_none_and_further_ones_plain_json():
-    row = typed({"amount": 1, "more": [Decimal("0.1")]}, PAYMENT, "payload")
+def test_fields_in_another_case_missing_fields_and_further_ones():
+    row = typed({"AMOUNT": 1, "more": [Decimal("0.1")]}, PAYMENT, "payload")
     assert repr(row) == repr({"amount": Decimal(1), "day": None, "more": [0.1]})

@@ -15,6 +15,7 @@ from psycopg.abc import Buffer
 from pyspark.sql.types import ArrayType, BooleanType, DataType, IntegralType, MapType, StructType
 
 from pgbaton._client.calls import JsonbLoader
+from pgbaton.spark._field_names import by_field
 from pgbaton.spark._work.results import result_text
 
 _DECODER = json.JSONDecoder(parse_float=Decimal)
@@ -74,14 +75,9 @@ def _of(value: Any, *kinds: type) -> Any:
 
 def _struct(value: dict[str, Any], kind: StructType, path: str) -> dict[str, Any]:
     """A missing field is None. Fields that the schema lacks stay plain JSON."""
+    value = by_field(value, kind)
     row = {f.name: typed(value.get(f.name), f.dataType, f"{path}.{f.name}") for f in kind.fields}
-    if others := [name for name in value if name not in row]:
-        missing = {name.lower(): name for name in row if name not in value}
-        for name in others:
-            if name.lower() in missing:
-                raise Mismatch(f'{path} has a field "{name}", not "{missing[name.lower()]}"')
-            row[name] = _untyped(value[name])
-    return row
+    return row | {name: _untyped(one) for name, one in value.items() if name not in row}
 
 
 def _map_key(key: str, kind: DataType, path: str) -> Any:

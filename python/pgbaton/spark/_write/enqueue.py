@@ -97,7 +97,7 @@ def enqueue(
     job_type: ColumnOrName | None = None,
     tags: Sequence[str] | ColumnOrName | None = None,
     run_at: ColumnOrName | None = None,
-    dedup: ColumnOrName | None = None,
+    dedup: ColumnOrName | Sequence[ColumnOrName] | None = None,
     after: Sequence[int] | ColumnOrName | None = None,
     on_failed: str | Column = "wait",
     run_id: str | None = None,
@@ -127,7 +127,8 @@ def enqueue(
         tags (list[str] | Column | str): the same for all, or a column of array<string>.
         run_at (Column | str): a column of timestamps before which the jobs do not run; null is at
             once.
-        dedup (Column | str): the dedup_id; a row whose id already exists in the queue adds no job.
+        dedup (Column | str | list): the dedup_id, made like the key; a row whose id already exists
+            in the queue adds no job. A row with a null in any of these columns has no id.
         after (list[int] | Column | str): ids of the jobs that every row depends on, or a column of
             array<bigint>, in which null and an empty array are none. These jobs must exist already:
             rows of one run cannot wait for each other.
@@ -187,7 +188,7 @@ def foreach_batch(
     job_type: ColumnOrName | None = None,
     tags: Sequence[str] | ColumnOrName | None = None,
     run_at: ColumnOrName | None = None,
-    dedup: ColumnOrName | None = None,
+    dedup: ColumnOrName | Sequence[ColumnOrName] | None = None,
     after: Sequence[int] | ColumnOrName | None = None,
     on_failed: str | Column = "wait",
     partitions: int = 8,
