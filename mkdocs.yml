@@ -66,8 +66,10 @@ nav:
       - key-batches.md
       - recipes.md
   - Spark:
+      - Quick start: spark-quickstart.md
       - Enqueueing: spark.md
       - spark-process.md
+      - spark-values.md
       - spark-data-source.md
       - spark-streams.md
       - spark-claims.md

@@ -66,6 +66,8 @@ RUN_BY = {
     ("docs/spark-streams.md", "python"): "spark/test_spark_pages.py",
     ("docs/spark-claims.md", "python"): "spark/test_spark_pages.py",
     ("docs/spark-process.md", "python"): "spark/test_spark_pages.py",
+    ("docs/spark-quickstart.md", "python"): "spark/test_spark_quickstart.py",
+    ("docs/spark-quickstart.md", "sh"): "spark/test_spark_quickstart.py",
     ("docs/spark-runs.md", "python"): "spark/test_spark_pages.py",
     ("docs/spark-jdbc.md", "python"): "spark/test_spark_pages.py",
     ("docs/sqlalchemy.md", "python"): "apps/test_examples.py",

@@ -5,7 +5,6 @@ import shlex
 import subprocess
 import sys
 import threading
-import zipfile
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, urlsplit
 
@@ -13,6 +12,7 @@ import pytest
 from browser import opened
 from playwright.sync_api import expect
 from serving import serving
+from wheel_site import use_wheel
 
 from pgbaton import Client, _assemble
 
@@ -51,15 +51,7 @@ def receiver():
 
 @pytest.fixture
 def installed(tmp_path, monkeypatch):
-    """Child processes import the package from a wheel, and its dependencies from here."""
-    build = [sys.executable, "-m", "build", "--wheel", "--no-isolation", "--outdir", tmp_path, ROOT]
-    subprocess.run(build, check=True, stdout=subprocess.DEVNULL)
-    [wheel] = tmp_path.glob("*.whl")
-    with zipfile.ZipFile(wheel) as archive:
-        archive.extractall(tmp_path / "site")
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site"))
-    assert run("python -c 'import pgbaton; print(pgbaton.__file__)'").startswith(str(tmp_path))
+    use_wheel(tmp_path, monkeypatch)
 
 
 def run(line):
