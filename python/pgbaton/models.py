@@ -23,6 +23,7 @@ __all__ = [
     "DeadJob",
     "EnqueueOutcome",
     "Exchange",
+    "FailedAttempts",
     "FailureCause",
     "FifoStat",
     "FoundJobs",
@@ -37,6 +38,7 @@ __all__ = [
     "JobReport",
     "JobState",
     "JobStats",
+    "JobStatus",
     "JobTotal",
     "KeyBacklog",
     "KeyInfo",
@@ -739,6 +741,42 @@ class JobProgress:
     """An example: one of the jobs, or the holder of the key that they wait for."""
     singleton_key: str | None
     """The key of that job."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobStatus:
+    """What a live job is doing or waiting for."""
+
+    job_id: int
+    job_type: str
+    job_tags: list[str]
+    status: str
+    """running, ready, "rate limit", "concurrency limit", backing_off, delayed, key, dependency,
+    failed, "paused queue" or "paused key"."""
+    wait: timedelta | None
+    """Until its lease expires, it is due, or the queue's rate allows the next start."""
+    worker_id: str | None
+    """The worker of a running job."""
+    worker_last_seen: timedelta | None
+    """The time since that worker's last heartbeat, or since the claim."""
+    last_error: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class FailedAttempts:
+    """The attempts that failed with similar errors."""
+
+    cause: str
+    """The start of the error, with # for each number, UUID and email address."""
+    attempts: int
+    retries: int
+    """How many of them were followed by a retry."""
+    job_id: int
+    """The job of the first attempt."""
+    message: str
+    """The error of that attempt."""
+    stack: str | None
+    """Its traceback."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -586,6 +586,10 @@ def supervise(client: Client) -> None:
     later = datetime.now(UTC) + timedelta(hours=1)
     [row] = client.queue_progress(["supervised"], "", [], later, timedelta(0), quick=True)
     assert (row.status, row.jobs, row.job_id) == ("failed_earlier", 1, job_id)
+    [status] = client.job_statuses([job_id])
+    assert (status.status, status.last_error) == ("failed", "killed")
+    [failed] = client.failed_attempts("supervised", job.created_at, later, "", [])
+    assert (failed.cause, failed.attempts, failed.retries) == ("killed", 1, 0)
     client.drop_queue("supervised", force=True)
 
 

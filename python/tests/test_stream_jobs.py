@@ -417,6 +417,8 @@ def test_jobs_that_the_client_takes_back_are_seen_at_once(
 ENDS_NO_RUNNING_JOB = {
     "isolate_jobs",
     "isolated_jobs",
+    "failed_attempts",
+    "job_statuses",
     "queue_progress",
     "worker_last_seen",
     "act_on_jobs",

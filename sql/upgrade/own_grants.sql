@@ -26,6 +26,8 @@ declare
         {"needs": ["claimed_jobs"], "gets": ["isolate_jobs", "isolated_jobs"]},
         {"needs": ["report_and_claim"], "also": ["isolated_jobs"]},
         {"needs": ["declare_schedule", "worker_heartbeat"], "gets": ["scheduled_jobs", "report_leftovers"]},
+        {"needs": ["queue_progress", "report_crash"], "gets": ["failed_attempts", "job_statuses"],
+            "also": ["wait_for_jobs"]},
         {"needs": ["spark_unended"], "gets": ["spark_progress"]},
         {"needs": ["spark_stage"], "gets": ["spark_inbox"]},
         {"needs": ["enqueue_inbox", "spark_begin"], "gets": ["spark_inbox"],

@@ -24,6 +24,7 @@ LOOK_TWICE = {
     "isolated_jobs",
     "job_attempts",
     "job_totals",
+    "job_statuses",
     "queue_progress",
     "repair_sequences",
     "sample_queues",

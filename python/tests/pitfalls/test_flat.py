@@ -425,6 +425,8 @@ NOT_COUNTED = {
     "isolate_jobs": "once for each crash",
     "isolated_jobs": "reads what claimed_jobs reads, and nothing without suspects",
     "queue_progress": "its callers pause in proportion to its cost",
+    "failed_attempts": "its callers pause in proportion to its cost",
+    "job_statuses": "is called for the few examples of queue_progress",
     "worker_last_seen": "reads what worker_heartbeat reads",
 }
 QUICK = (

@@ -175,6 +175,8 @@ WORKING: dict[str, Callable[[Stranger], None]] = {
     "isolate_jobs": simply("select pgbaton.isolate_jobs(array[%(job)s], %(token)s)"),
     "isolated_jobs": simply("select from pgbaton.isolated_jobs(%(token)s)"),
     "queue_progress": simply("select from pgbaton.queue_progress('{q}')"),
+    "failed_attempts": simply("select from pgbaton.failed_attempts('q', '-infinity')"),
+    "job_statuses": simply("select from pgbaton.job_statuses('{1,2,3}')"),
     "worker_last_seen": simply("select pgbaton.worker_last_seen(%(worker)s)"),
     "report_progress": simply("select pgbaton.report_progress(%(job)s, %(token)s, 7)"),
     "start_jobs": simply("select from pgbaton.start_jobs(array[%(job)s], %(token)s)"),

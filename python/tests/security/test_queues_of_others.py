@@ -42,6 +42,7 @@ CALLS = {
     "report_crash": "select pgbaton.report_crash('{theirs}', 'no')",
     "isolate_jobs": "select pgbaton.isolate_jobs(array[%(job)s], %(token)s)",
     "isolated_jobs": "select * from pgbaton.isolated_jobs(%(token)s)",
+    "job_statuses": "select * from pgbaton.job_statuses(array[%(job)s])",
     "recover_stale_jobs": "select pgbaton.recover_stale_jobs('0')",
     "take_lease_failures": "select id from pgbaton.take_lease_failures()",
     "claim_job_batch": "select id from pgbaton.claim_job_batch('mine')",

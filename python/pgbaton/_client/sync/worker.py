@@ -33,11 +33,13 @@ from pgbaton._serde.arguments import (
 from pgbaton.models import (
     ClaimedJob,
     Exchange,
+    FailedAttempts,
     IsolatedJob,
     JobOutcome,
     JobProgress,
     JobReport,
     JobState,
+    JobStatus,
     NextJobs,
     Sleep,
     Verdict,
@@ -835,6 +837,50 @@ class WorkerCalls(Caller):
             since=instant(since),
             horizon=interval(horizon),
             quick=boolean(quick),
+        )
+
+    def job_statuses(self, job_ids: Iterable[int]) -> list[JobStatus]:
+        """Says what live jobs are doing or waiting for, such as the examples of queue_progress.
+
+        Args:
+            job_ids (Iterable[int]): the jobs.
+
+        Returns:
+            list[JobStatus]: in the given order, without unknown and finished jobs.
+        """
+        return self._rows(JobStatus, "job_statuses", {"job_ids": integers(job_ids)})
+
+    def failed_attempts(
+        self,
+        queue: str,
+        since: datetime,
+        until: datetime | None = None,
+        job_type: str | None = None,
+        tags: Iterable[str] | None = None,
+    ) -> list[FailedAttempts]:
+        """Groups the attempts that failed in a period by their cause.
+
+        Args:
+            queue (str): the queue.
+            since (datetime): the start of the period.
+            until (datetime): its end, which is excluded; default none.
+            job_type (str): only jobs of this type; default all.
+            tags (Iterable[str]): only jobs that carry all of them; default {}.
+
+        Returns:
+            list[FailedAttempts]: the most frequent first. Only the first 100 have a stack.
+
+        Raises:
+            UnknownQueue: there is no such queue.
+            NotPermitted: the role is queue-restricted and may not do this.
+        """
+        return self._rows(
+            FailedAttempts,
+            "failed_attempts",
+            {"queue": text(queue), "since": instant(since)},
+            until=instant(until),
+            job_type=text(job_type),
+            tags=texts(tags),
         )
 
     def wait_for_jobs(

@@ -1,0 +1,70 @@
+-- For the supervisor of workers: reads all attempts that failed from since until before until (null: no end), and
+-- groups those of a queue by cause, as failure_causes does, the most frequent first. retries: how many of them were
+-- followed by a retry. job_id, message (up to 1,000 characters) and stack are of the first attempt; only the first 100
+-- rows have a stack.
+--
+-- job_type and tags: only the jobs that a worker with this filter claims.
+-- Raises PB001, PB009, 2202E, 22004 or 22023.
+create or replace function pgbaton.failed_attempts(
+    queue text, since timestamptz, until timestamptz default null, job_type text default null,
+    tags text[] default '{}'
+)
+returns table (cause text, attempts bigint, retries bigint, job_id bigint, message text, stack text)
+language plpgsql stable security definer
+set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+    v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
+    v_tags constant text[] := pgbaton._normalize_tags(tags);
+    v_lane_ids integer[];
+begin
+    perform pgbaton._require_action(v_queue, 'work');
+    if since is null then
+        raise exception using
+            errcode = 'null_value_not_allowed',
+            message = 'since is null',
+            hint = 'Pass the time from which failed attempts count.';
+    end if;
+    v_lane_ids := array(
+        select l.id from pgbaton.lane as l
+        where l.queue_id = v_queue.id and l.tags @> v_tags
+            and (failed_attempts.job_type is null or l.job_type = failed_attempts.job_type)
+    );
+    return query
+    with messages as materialized (
+        -- Equal messages are grouped first, so that each is normalized once.
+        select
+            left(e.message, 1000) as message, count(*) as attempts,
+            count(*) filter (where r.last_retry_at >= e.failed_at) as retries, min(e.failed_at) as first_at,
+            (array_agg(e.job_id order by e.failed_at, e.job_id))[1] as job_id
+        from pgbaton.job_error as e
+        -- offset 0 forces an index lookup for each row, whatever the table statistics say.
+        cross join lateral (select n.lane_id from pgbaton.job as n where n.id = e.job_id offset 0) as j
+        left join lateral (
+            select n.last_retry_at from pgbaton.job_report as n where n.job_id = e.job_id offset 0
+        ) as r on true
+        where e.failed_at >= since and e.failed_at < coalesce(until, 'infinity') and j.lane_id = any (v_lane_ids)
+        group by 1
+    ), causes as (
+        select
+            pgbaton._error_cause(m.message) as cause, sum(m.attempts)::bigint as attempts,
+            sum(m.retries)::bigint as retries, min(m.first_at) as first_at,
+            (array_agg(m.job_id order by m.first_at, m.job_id))[1] as job_id,
+            (array_agg(m.message order by m.first_at, m.job_id))[1] as message,
+            row_number() over (order by sum(m.attempts) desc, min(m.first_at), min(m.job_id)) as rank
+        from messages as m
+        group by 1
+    )
+    select c.cause collate "default", c.attempts, c.retries, c.job_id, c.message, (
+        select n.stack from pgbaton.job_error as n
+        where c.rank <= 100 and n.job_id = c.job_id and (n.failed_at = c.first_at) is true
+        limit 1
+    )
+    from causes as c
+    order by c.rank;
+end;
+$$;

@@ -1,0 +1,56 @@
+-- Says what live jobs are doing or waiting for, such as the examples of queue_progress. Other ids are omitted.
+--
+-- status: running, ready, "rate limit" or "concurrency limit" (of the queue), backing_off, delayed, key (it is behind
+-- another job), dependency, failed, "paused queue" or "paused key".
+-- wait: the time until its lease expires, it is due, or the rate allows the next start.
+-- worker_id and worker_last_seen: the worker of a running job, and the time since its last heartbeat or the claim.
+-- Raises 22004 or 2202E.
+create or replace function pgbaton.job_statuses(job_ids bigint[])
+returns table (
+    job_id bigint, job_type text, job_tags text[], status text, wait interval, worker_id text,
+    worker_last_seen interval, last_error text
+)
+language plpgsql volatile security definer
+set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+    v_now constant timestamptz := pgbaton._now();
+    v_allowed constant integer[] := pgbaton._allowed_queues('work');
+    v_span pgbaton.span;
+    v_until timestamptz;
+begin
+    perform pgbaton._check_ids(job_ids);
+    foreach job_id in array job_ids loop
+        v_span := pgbaton._live_span(job_id);
+        continue when v_span.lo is null or v_span.queue_id <> all (v_allowed);
+        select l.job_type, l.tags into job_type, job_tags from pgbaton.lane as l where l.id = v_span.lane_id;
+        select replace(t.status, 'waiting', 'delayed') into status
+        from pgbaton._span_status(v_span, v_now, 'infinity') as t;
+        v_until := case
+            when status = 'running' then v_span.lease_until
+            when status in ('backing_off', 'delayed') then v_span.run_at
+        end;
+        if status = 'ready' then
+            if (pgbaton._queues_with_capacity(array[v_span.queue_id], array[v_span.queue_id])).open_ids = '{}' then
+                v_until := pgbaton._next_start(v_span.queue_id, v_now);
+                status := case when v_until is null then 'concurrency limit' else 'rate limit' end;
+            end if;
+        end if;
+        wait := case when isfinite(v_until) then greatest(v_until, v_now) - v_now end;
+        worker_id := case when status = 'running' then v_span.worker_id end;
+        worker_last_seen := case when status = 'running' then v_now - greatest(v_span.claimed_at, (
+            select max(w.heartbeat_at) from pgbaton.worker as w
+            where w.worker_id = v_span.worker_id and (w.queue_ids = '{}' or v_span.queue_id = any (w.queue_ids))
+        )) end;
+        last_error := (
+            select pgbaton._truncate_text(r.last_error, 1000) from pgbaton.job_report as r
+            where r.job_id = job_statuses.job_id
+        );
+        return next;
+    end loop;
+end;
+$$;
