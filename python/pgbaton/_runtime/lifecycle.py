@@ -79,7 +79,7 @@ class Lifecycle:
         if self._jobs_left is not None:
             self._jobs_left -= jobs
             if self._jobs_left <= 0:
-                self._retire(f"has claimed {self._settings.max_jobs} jobs")
+                self.retire(f"has claimed {self._settings.max_jobs} jobs")
 
     def note_unstarted(self, jobs: int) -> None:
         """Jobs that go back do not count towards max_jobs."""
@@ -95,7 +95,7 @@ class Lifecycle:
         if bound is not None and self._has_claimed and (used := resident_memory()) > bound:
             self.may_start_ahead = False
             self.is_over_memory = True
-            self._retire(f"uses {used} bytes of memory")
+            self.retire(f"uses {used} bytes of memory")
 
     def warn_of_low_memory_limit(self) -> None:
         bound = self._settings.max_memory
@@ -121,7 +121,7 @@ class Lifecycle:
         await fetcher.wait()
         self._drained.discard(fetcher)
 
-    def _retire(self, reason: str) -> None:
+    def retire(self, reason: str) -> None:
         if not self.at_bound.is_set():
             self.at_bound.set()
             message = f"{reason}: exiting after its running jobs finish"

@@ -23,6 +23,10 @@ class Registry:
         self._lock = Lock()
         self._slots: dict[tuple[object, ...], Slot] = {}
 
+    @property
+    def is_empty(self) -> bool:
+        return not self._slots
+
     def enter(self, slot: Slot) -> bool:
         """Whether the slot may start. Its claim proves that an earlier claim lost its lease."""
         with self._lock:

@@ -44,7 +44,7 @@ def restart() -> NoReturn:
     """
     handler = StopHandler(lambda: None) if is_main_thread() else None
     atexit.unregister(ignore_stops)
-    _finalize()
+    finalize(THREAD_TIMEOUT)
     environment = original_environment()
     if handler is not None and hasattr(signal, "pthread_sigmask"):
         environment = {**environment, RESTARTED: " ".join(map(str, [os.getpid(), *_children()]))}
@@ -61,10 +61,10 @@ def restart() -> NoReturn:
     os.execve(sys.executable, _command(), environment)
 
 
-def _finalize() -> None:
+def finalize(thread_timeout: float) -> None:
     """The steps of the interpreter's exit, for which Python has no public call."""
     if is_main_thread():
-        with _interrupted_every(THREAD_TIMEOUT):
+        with _interrupted_every(thread_timeout):
             threading._shutdown()  # type: ignore[attr-defined]
     with _interrupted_every(EXIT_TIMEOUT):
         atexit._run_exitfuncs()
@@ -86,7 +86,7 @@ def _interrupted_every(seconds: float) -> Iterator[None]:
     try:
         yield
     except _TooSlow:
-        message = "restarting without waiting for what has not ended in %.0f s"
+        message = "no longer waiting for what has not ended in %.0f s"
         log.warning(message, seconds, extra={"pgbaton_event": "restart"})
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)

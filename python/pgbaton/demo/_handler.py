@@ -12,6 +12,7 @@ from pgbaton.worker import Fail, RunningJob
 
 AIRCRAFT: str = pipeline().AIRCRAFT
 UNKNOWN_AIRCRAFT: str = pipeline().UNKNOWN_AIRCRAFT
+BREAKDOWN = "engine warning"
 
 
 @dataclass(frozen=True)
@@ -37,13 +38,18 @@ def handler_for(broken: Leg) -> Callable[[RunningJob], Awaitable[Any]]:
         if job.singleton_key is not None:
             leg = Leg(job.singleton_key, job.payload["leg"])
             if leg == broken and job.attempt == 1:
-                raise Fail("engine warning")
+                raise Fail(BREAKDOWN)
             if leg.number <= (last := job.state.get(leg.tailnum, 0)):
                 result = (result or {}) | {"came_after": last}
             job.state[leg.tailnum] = leg.number
         return result
 
     return fly
+
+
+def is_unplanned(record: logging.LogRecord) -> bool:
+    """A filter for the driver's log: the worker has reported the breakdown already."""
+    return not (hasattr(record, "job_id") and BREAKDOWN in record.getMessage())
 
 
 def _without_planned_traceback(record: logging.LogRecord) -> bool:

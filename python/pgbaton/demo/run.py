@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import threading
 from collections.abc import Callable, Iterator
@@ -23,7 +24,7 @@ from pgbaton.client import Client
 from pgbaton.demo import Stuck, _flights
 from pgbaton.demo._checks import Check, Legs, check_history, check_workers, waits, walk
 from pgbaton.demo._flights import pipeline
-from pgbaton.demo._handler import AIRCRAFT, Leg, flight_log, handler_for
+from pgbaton.demo._handler import AIRCRAFT, Leg, flight_log, handler_for, is_unplanned
 from pgbaton.demo._java import java_for_spark
 from pgbaton.demo._next_steps import next_steps, printable_dsn
 from pgbaton.embedded import Server, ServerError
@@ -145,6 +146,7 @@ def drain_queues(spark: SparkSession, client: Client, dsn: str, broken: Leg, tot
             raise Stuck(f"{done.unfinished} jobs were still left after {DRAIN_TIMEOUT}")
         return done
 
+    logging.getLogger("pgbaton.spark").addFilter(is_unplanned)
     with progress_bar("process", total, lambda: total - live_jobs(client)):
         before_repair = fly()
         blocked = client.blocked_keys(AIRCRAFT)

@@ -176,8 +176,22 @@ def raise_database_error(sqlstate: str | None, message: str, hint: str | None) -
     raise kind(f"{message}\nHINT:  {hint}" if hint else message) from None
 
 
-# Messages that indicate a missing package or another Python version on a worker.
-_OTHER_PYTHON = re.compile(r"ModuleNotFoundError: No module named|PYTHON_VERSION_MISMATCH")
+_ADVICE = {
+    r"No module named ": (
+        "The executors lack this module. Ship your own code with --py-files, addPyFile or, on Spark"
+        " Connect, spark.addArtifact(path, pyfile=True); install packages there or pass --archives."
+    ),
+    r"too many (connections|clients)|remaining connection slots": (
+        "process needs three connections for each task and two for the driver: pass fewer tasks,"
+        " or raise the limit."
+    ),
+    r"\bMemoryError": "Pass a lower capacity, or raise spark.executor.pyspark.memory.",
+}
+
+
+def advice_for(error: str) -> str:
+    """A line with the next step for an error that is common on executors; else empty."""
+    return next((f"\n{text}" for sign, text in _ADVICE.items() if re.search(sign, error)), "")
 
 
 @contextmanager
@@ -186,9 +200,12 @@ def other_pythons_noted() -> Iterator[None]:
     try:
         yield
     except PySparkException as error:
-        if _OTHER_PYTHON.search(str(error)):
+        text = str(error)
+        if _MISSING.search(text) or "PYTHON_VERSION_MISMATCH" in text:
             error.add_note(
                 "Spark's Python workers are not the Python that runs this: set PYSPARK_PYTHON to "
                 f"{sys.executable} before the session is made, or install pgbaton[spark] there."
             )
+        elif "No module named " in text:
+            error.add_note(advice_for(text).strip())
         raise

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
-from pgbaton.models import JobProgress
+from pgbaton._util.text import printable
+from pgbaton.models import JobProgress, JobStatus
 from pgbaton.spark._errors import shortened
 
 UNFINISHED = ("running", "ready", "backing_off", "waiting")
 """The statuses of jobs that need only workers and a little time."""
 CAUSES = {
-    "failed job": "a failed job holds their key, such as job {job} of key {key}",
+    "failed job": "a failed job holds their key, such as job {job} of key {key}{error}",
     "dependency": "they wait for jobs that will not complete; see why_not_running({job})",
     "paused dependency": "they wait for jobs that are paused; see why_not_running({job})",
     "paused queue": "the queue is paused",
@@ -23,12 +24,27 @@ def count(rows: Iterable[JobProgress], *statuses: str) -> int:
     return sum(row.jobs for row in rows if row.status in statuses)
 
 
-def blocked_by(rows: Iterable[JobProgress]) -> list[str]:
-    """A sentence for each queue and cause of blocked jobs."""
+def excerpt(error: str) -> str:
+    """The start of an error, on one line and safe for a terminal."""
+    return printable(error[:200] + ("…" if len(error) > 200 else ""))
+
+
+def blocked_by(
+    rows: Iterable[JobProgress], statuses: Mapping[int, JobStatus] | None = None
+) -> list[str]:
+    """A sentence for each queue and cause of blocked jobs; the statuses add the errors."""
+    errors = {
+        job.job_id: f", which failed with {excerpt(job.last_error)}"
+        for job in (statuses or {}).values()
+        if job.last_error
+    }
     return [
         f"{row.jobs:,} blocked in queue {shortened(row.queue)}: "
         + CAUSES.get(row.cause, "{cause}").format(
-            job=row.job_id, key=shortened(row.singleton_key), cause=row.cause
+            job=row.job_id,
+            key=shortened(row.singleton_key),
+            cause=row.cause,
+            error=errors.get(row.job_id, ""),
         )
         for row in rows
         if row.cause is not None

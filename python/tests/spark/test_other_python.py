@@ -45,6 +45,14 @@ def test_an_error_of_another_python_says_what_to_set(message: str, is_noted: boo
     )
 
 
+def test_a_missing_module_of_the_user_says_how_to_ship_it() -> None:
+    with pytest.raises(PySparkException) as raised, other_pythons_noted():
+        raise PySparkException("ModuleNotFoundError: No module named 'crm'")
+    [note] = raised.value.__notes__
+    assert "--py-files" in note
+    assert "addArtifact" in note
+
+
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("call", [pytest.param("enqueue", marks=pytest.mark.proof), "register"])
 def test_workers_that_lack_the_packages(dsn: str, queues: None, tmp_path: Path, call: str) -> None:

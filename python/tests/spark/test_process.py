@@ -144,14 +144,17 @@ def test_a_timeout_returns_what_is_left(spark, dsn, client, endless):
 
 
 def test_the_workers_stop_when_the_spark_job_is_cancelled(spark, dsn, client, endless):
+    def work(job):
+        threading.Event().wait()
+
     def cancel():
-        wait_until(lambda: client.queue_stats("q")[0].completed == 1, "the first job")
+        wait_until(lambda: client.queue_stats("q")[0].processing == 1, "the first job")
         spark.sparkContext.cancelAllJobs()
 
     canceller = threading.Thread(target=cancel)
     canceller.start()
     with pytest.raises(Exception, match="cancelled"):
-        process(spark, dsn, "q", lambda job: None, tasks=1)
+        process(spark, dsn, "q", work, tasks=1, shutdown_timeout=timedelta(0))
     canceller.join()
     wait_until(lambda: client.list_workers() == [], "the workers to stop")
 

@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
 import psycopg
 import pytest
+from drivers import Work, until
 from pyspark.errors import StreamingQueryException
 from pyspark.sql import SparkSession
 from pyspark.sql import functions as F
 
-from pgbaton import Client, _assemble
+import pgbaton.spark
+from pgbaton import Client, Retry, _assemble
 from pgbaton.spark import enqueue
 
 ROOT = _assemble.source_root()
@@ -68,6 +72,41 @@ def test_the_examples_of_processing(spark, dsn, conn):
     assert [ticket for (ticket,) in in_order] == ["ann 2", "ann 3", "ann 1"]
 
 
+def test_a_retry_does_not_hold_up_the_stream_of_the_page(spark, dsn, conn, queues, tmp_path):
+    [example] = [text for text in examples("docs/spark-streams.md") if "process(" in text]
+
+    def push(job):
+        if job.payload["placed_at"] == 1 and job.attempt == 1:
+            raise Retry("503", after=timedelta(hours=1))
+
+    def arrive(number, customer):
+        (tmp_path / "new").write_text(f'{{"customer": "{customer}", "placed_at": {number}}}')
+        (tmp_path / "new").rename(tmp_path / "orders" / f"{number}.json")
+
+    def states():
+        return [
+            state for (state,) in conn.execute("select state::text from pgbaton.jobs order by id")
+        ]
+
+    (tmp_path / "orders").mkdir()
+    orders = spark.readStream.schema("customer string, placed_at int").json(f"{tmp_path}/orders")
+    names = {"spark": spark, "dsn": dsn, "queue": pgbaton.spark, "orders": orders, "push": push}
+    with ThreadPoolExecutor(1) as thread:
+        program = Work(thread.submit(exec, example.replace("/data", str(tmp_path)), names))
+        try:
+            arrive(1, "ann")
+            until(lambda: states() == ["retry"], program)
+            arrive(2, "ann")
+            arrive(3, "bob")
+            until(lambda: sorted(states()) == ["completed", "retry", "waiting"], program)
+            names["query"].processAllAvailable()
+        finally:
+            names["query"].stop()
+            conn.execute("select pgbaton.reschedule_job('orders', min(id)) from pgbaton.jobs")
+        program.result()
+    assert (names["done"].completed, names["done"].retries) == (3, 1)
+
+
 def test_the_examples_of_the_guide(
     spark: SparkSession,
     dsn: str,
@@ -76,7 +115,7 @@ def test_the_examples_of_the_guide(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     [write] = examples("docs/spark.md")
-    stream, for_each, follow = examples("docs/spark-streams.md")
+    stream, for_each, _, follow = examples("docs/spark-streams.md")
     [compare] = examples("docs/spark-data-source.md")
     [work_off] = examples("docs/spark-claims.md")
     ended, rows_after, after = examples("docs/spark-runs.md")

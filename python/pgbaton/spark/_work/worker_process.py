@@ -2,66 +2,47 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import signal
+import subprocess
 import sys
-import threading
-import traceback
-from collections.abc import Callable, Mapping
+import time
 from contextlib import suppress
 from dataclasses import dataclass
-from multiprocessing.connection import Connection, Pipe
-from typing import Any, NoReturn
+from importlib.machinery import PathFinder
+from math import inf
+from multiprocessing.connection import Pipe
+from pathlib import Path
+from typing import Any, Literal
 
-import psycopg
+from pyspark import cloudpickle
 
-from pgbaton._connection.policy import Dsn
-from pgbaton.worker import Worker
+from pgbaton.spark._work.shipping import Pickled, TaskState
 
-ONE_AT_A_TIME = {
-    "capacity": 1,
-    "queue_capacity": None,
-    "batch_size": 1,
-    "claim_ahead": 0,
-    "key_batch_size": 1,
-}
-LISTS_OF_ONE = {"max_size": 1, "max_wait": None, "key_batches": False}
+PROGRAM = (
+    "import sys; sys.path[:] = sys.argv[2:]; del sys.argv[2:];"
+    " from pgbaton.spark._work.child import main; main(int(sys.argv.pop()))"
+)
+LEAST_IDLE_SECONDS = 1.0
+MOST_IDLE_SECONDS = 30.0
 
-# The task's ends of the pipes. A child that kept one open would not notice the task's death.
-_parent_ends: set[Connection] = set()
+Request = Literal["stop", "retire"]
+"""Both end the claims. After "stop", running jobs get only the shutdown_timeout."""
 
 
 @dataclass(frozen=True)
-class WorkerSpec:
-    """How to build the Worker of a task."""
+class Assignment:
+    """The first message to the child."""
 
-    queues: tuple[str, ...]
-    handler: Callable[..., Any]
-    is_batch: bool
-    lifespan: Callable[[], Any] | None
-    handler_options: Mapping[str, Any]
-    worker_options: Mapping[str, Any]
+    spec: Pickled
+    dsn: Pickled
+    task: TaskState
+    worker_id: str
+    isolated_jobs: int
 
-    def build(self, dsn: Dsn, worker_id: str, isolated_jobs: int = 0) -> Worker:
-        """With isolated_jobs, a worker that runs so many jobs one at a time, and then ends."""
-        options, handler_options = dict(self.worker_options), dict(self.handler_options)
-        if isolated_jobs:
-            options |= ONE_AT_A_TIME
-            options["max_jobs"] = min(isolated_jobs, options.get("max_jobs") or isolated_jobs)
-            handler_options |= LISTS_OF_ONE if self.is_batch else {}
-        worker = Worker(dsn, worker_id=worker_id, **options)
-        register = worker.batch_handler if self.is_batch else worker.handler
-        for queue in self.queues:
-            register(queue, **handler_options)(self.handler)
-        if self.lifespan is not None:
-            worker.lifespan(self.lifespan)
-        return worker
-
-    def worker_ids(self, worker_id: str) -> list[str]:
-        """The names under which that worker claims."""
-        separate = self.worker_options.get("queue_capacity") or ()
-        return [worker_id, *(f"{worker_id} {queue}" for queue in separate)]
+    @property
+    def accumulators(self) -> dict[int, Any]:
+        return self.spec.accumulators | self.dsn.accumulators
 
 
 @dataclass(frozen=True)
@@ -70,93 +51,105 @@ class Exit:
 
     completed: int = 0
     error: str | None = None
-    """The traceback of what the Worker raised."""
-    is_outage: bool = False
-    """Whether that was a failure to connect."""
+    is_fatal: bool = False
+    """Whether the error fails the call. Otherwise another worker may succeed."""
     crash: str | None = None
     """How the process died, if it did not exit cleanly."""
 
 
+Message = Exit | dict[int, Any] | Literal["busy", "idle", "closing", "closed"]
+"""From the child. A dict has additions to accumulators; the last two are about the lifespan."""
+
+
 class WorkerProcess:
-    """Forked, so that handlers see the task's broadcast variables and shipped files."""
+    """A new interpreter: a fork would lack the threads of the modules that were imported before."""
 
-    def __init__(self, build: Callable[[], Worker]) -> None:
-        self._pipe, theirs = Pipe()
-        _parent_ends.add(self._pipe)
-        _flush()
-        self._pid = os.fork()
-        if self._pid == 0:
-            _serve(build, theirs)
-        theirs.close()
+    def __init__(self, assignment: Assignment) -> None:
+        self._accumulators = assignment.accumulators
+        self._started = time.monotonic()
+        self._start_seconds = self._idle_since = inf
+        self._is_closing = False
         self._said: Exit | None = None
+        self.pipe, theirs = Pipe()
+        with theirs:
+            self._process = subprocess.Popen(
+                [sys.executable, "-c", PROGRAM, str(theirs.fileno()), *_module_path()],
+                stdin=subprocess.DEVNULL,
+                pass_fds=[theirs.fileno()],
+                env=_environment(),
+                # Spark signals its whole process group, which would cut running jobs short.
+                start_new_session=True,
+            )
+        self.send(assignment)
 
-    def stop(self) -> None:
-        """Asks the worker to finish its running jobs and end."""
-        with suppress(OSError):
-            self._pipe.send(None)
+    @property
+    def is_idle(self) -> bool:
+        """Whether it has had no job for as long as starting it again would take."""
+        seconds = min(max(LEAST_IDLE_SECONDS, self._start_seconds), MOST_IDLE_SECONDS)
+        return time.monotonic() - self._idle_since > seconds
+
+    def send(self, message: Assignment | Request) -> None:
+        with suppress(OSError):  # poll tells why it is gone
+            self.pipe.send_bytes(cloudpickle.dumps(message))
 
     def kill(self) -> None:
         """Kills the worker and the programs that its handlers started."""
         with suppress(ProcessLookupError, PermissionError):
-            os.kill(self._pid, signal.SIGKILL)
-            os.killpg(self._pid, signal.SIGKILL)
+            os.killpg(self._process.pid, signal.SIGKILL)
 
     def close(self) -> None:
         """A worker that still runs stops by itself."""
-        _parent_ends.discard(self._pipe)
-        self._pipe.close()
+        self.pipe.close()
 
     def poll(self) -> Exit | None:
-        """None while it runs."""
-        self._receive()  # a long message fills the pipe before the process can end
-        pid, status = os.waitpid(self._pid, os.WNOHANG)
-        if pid == 0:
+        """Reads its messages; None while it runs."""
+        code = self._process.poll()
+        until = time.monotonic() + 0.1 if code is None else inf
+        with suppress(EOFError, OSError):
+            while self.pipe.poll() and time.monotonic() < until:
+                self._note(self.pipe.recv())
+        if code is None:
             return None
-        self._receive()
         self.close()
         if self._said is not None:
             return self._said
-        with suppress(ProcessLookupError, PermissionError):
-            os.killpg(self._pid, signal.SIGKILL)  # its jobs are about to run again
-        code = os.waitstatus_to_exitcode(status)
+        self.kill()  # its jobs are about to run again
         how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
+        if self._is_closing:
+            return Exit(error=f"the worker's process {how} at the end of lifespan", is_fatal=True)
         return Exit(crash=f"the process of the handler {how}")
 
-    def _receive(self) -> None:
-        with suppress(EOFError, OSError):
-            if self._said is None and self._pipe.poll():
-                self._said = self._pipe.recv()
+    def _note(self, message: Message) -> None:
+        if isinstance(message, Exit):
+            self._said = message
+        elif isinstance(message, dict):
+            for number, term in message.items():
+                self._accumulators[number].add(term)
+        elif message in ("closing", "closed"):
+            self._is_closing = message == "closing"
+        else:
+            now = time.monotonic()
+            self._start_seconds = min(self._start_seconds, now - self._started)
+            self._idle_since = now if message == "idle" else inf
 
 
-def _serve(build: Callable[[], Worker], pipe: Connection) -> NoReturn:
-    """The child. It never returns into Spark's code."""
-    try:
-        for end in _parent_ends:
-            end.close()
-        os.setsid()  # Spark signals its whole process group, which would cut running jobs short
-        try:
-            worker = build()
-            threading.Thread(target=_stop_when_readable, args=(worker, pipe), daemon=True).start()
-            said = Exit(asyncio.run(worker.run_async()).completed)
-        except Exception as error:
-            is_outage = isinstance(error, psycopg.OperationalError)
-            said = Exit(error=traceback.format_exc(), is_outage=is_outage)
-        _flush()
-        pipe.send(said)
-    finally:
-        os._exit(0)
+def _module_path() -> list[str]:
+    """The task's. pyspark.zip has no bytecode, so the package that contains it loads faster."""
+    zips = [path for path in sys.path if Path(path).name == "pyspark.zip"]
+    others = [path for path in sys.path if path not in zips]
+    found = PathFinder.find_spec("pyspark", others)
+    if found is None or found.origin is None:
+        return sys.path
+    package = Path(found.origin).parent
+    return others if all(Path(path).is_relative_to(package) for path in zips) else sys.path
 
 
-def _stop_when_readable(worker: Worker, pipe: Connection) -> None:
-    """The pipe becomes readable when the task asks for a stop, and when it is gone."""
-    pipe.poll(None)
-    worker.stop()
+def _environment() -> dict[str, str]:
+    """spark.executor.pyspark.memory limits address space, of which glibc takes 64 MB a thread."""
+    import resource  # the driver may run on Windows
 
-
-def _flush() -> None:
-    for stream in (sys.stdout, sys.stderr):
-        with suppress(OSError, ValueError):
-            stream.flush()
+    is_limited = resource.getrlimit(resource.RLIMIT_AS)[0] != resource.RLIM_INFINITY
+    return ({"MALLOC_ARENA_MAX": "1"} if is_limited else {}) | dict(os.environ)
 
 
 def _signal_name(number: int) -> str:

@@ -1,0 +1,133 @@
+"""The driver's side of one database in a call of `process`."""
+
+from __future__ import annotations
+
+import logging
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from datetime import datetime, timedelta
+from functools import partial
+from typing import TypeVar
+
+import psycopg
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
+
+from pgbaton._connection.policy import Dsn, resolve
+from pgbaton.client import Client
+from pgbaton.models import FailedAttempts, JobProgress, JobStatus
+from pgbaton.spark._dsn import HAS_PROGRESS, Target
+from pgbaton.spark._work.plan import Plan
+
+HEARTBEAT_SECONDS = 5.0
+FAILOVER_PARAMETERS = ("host", "hostaddr", "port", "target_session_attrs", "load_balance_hosts")
+log = logging.getLogger("pgbaton.spark")
+T = TypeVar("T")
+
+
+class Database:
+    """Reads what became of the call's jobs, and tells the tasks that the driver is alive."""
+
+    def __init__(self, dsn: Dsn, plan: Plan, horizon: timedelta) -> None:
+        text = resolve(dsn)
+        target, given = Target.resolve(text, oldest=HAS_PROGRESS), conninfo_to_dict(text)
+        has_standbys = "," in f"{given.get('host')}{given.get('hostaddr')}"
+        hosts = {k: str(given[k]) for k in FAILOVER_PARAMETERS if has_standbys and k in given}
+        self.dsn: Dsn = dsn if callable(dsn) else partial(_conninfo, target, hosts)
+        with target.connect() as connection:
+            clock = connection.execute("select clock_timestamp()", binary=True)
+            self.since: datetime = clock.fetchall()[0][0]
+        self._plan = plan
+        self._horizon = horizon
+        self._job_types: Sequence[str | None] = plan.job_types or [None]
+        self._has_reasons = True
+        self._reading = Client(self.dsn)
+        self._beating = Client(self.dsn)  # a long count must not delay a heartbeat
+
+    def progress(self, since: datetime | None = None, quick: bool = False) -> list[JobProgress]:
+        read = partial(self._reading.queue_progress, self._plan.queues)
+        return [
+            row
+            for job_type in self._job_types
+            for row in read(job_type, self._plan.tags, since, self._horizon, quick)
+        ]
+
+    def any_jobs(self) -> list[JobProgress]:
+        """Some live jobs of the queues, whatever their type and tags."""
+        return self._reading.queue_progress(self._plan.queues, quick=True)
+
+    def is_work_due(self) -> bool:
+        return self._plan.is_work_due(self._reading, self._plan.driver_id)
+
+    def statuses(self, rows: Sequence[JobProgress]) -> dict[int, JobStatus]:
+        """Those of the rows' examples, by id."""
+        read = partial(self._reading.job_statuses, [row.job_id for row in rows])
+        return {status.job_id: status for status in self._reasons(read)}
+
+    def failed_attempts(self, start: float, end: float | None) -> list[tuple[str, FailedAttempts]]:
+        """With their queues. The period is given in seconds from the start of the call."""
+        since = self.since + timedelta(seconds=start)
+        until = None if end is None else self.since + timedelta(seconds=end)
+        read = partial(
+            self._reading.failed_attempts, since=since, until=until, tags=self._plan.tags
+        )
+        return [
+            (queue, row)
+            for queue in self._plan.queues
+            for job_type in self._job_types
+            for row in self._reasons(partial(read, queue, job_type=job_type))
+        ]
+
+    @contextmanager
+    def registered(self, deadline: float) -> Iterator[None]:
+        """Workers run only inside this block, and only until the deadline."""
+        has_ended = threading.Event()
+
+        def keep_alive() -> None:
+            while (left := deadline - time.monotonic()) > 0:
+                if has_ended.wait(min(left, HEARTBEAT_SECONDS)):
+                    break
+                try:
+                    self._beating.worker_heartbeat(self._plan.driver_id, 0)
+                except psycopg.Error as error:
+                    log.warning("pgbaton: the driver's heartbeat failed: %s", error)
+            self.unregister(self._plan.driver_id)  # if it fails, the tasks miss the heartbeats
+
+        self._beating.worker_heartbeat(self._plan.driver_id, 0)
+        thread = threading.Thread(target=keep_alive, name="pgbaton heartbeat", daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            has_ended.set()
+            thread.join()
+
+    def may_have_worker(self, task: int) -> bool:
+        """Once the driver has unregistered, False is final."""
+        try:
+            return self._reading.worker_last_seen(self._plan.task_id(task)) is not None
+        except psycopg.Error:
+            return True
+
+    def unregister(self, *names: str) -> None:
+        with suppress(psycopg.Error):
+            for name in names:
+                self._beating.unregister_worker(name)
+
+    def close(self) -> None:
+        self._reading.close()
+        self._beating.close()
+
+    def _reasons(self, read: Callable[[], list[T]]) -> list[T]:
+        try:
+            return read() if self._has_reasons else []
+        except psycopg.errors.UndefinedFunction:
+            self._has_reasons = False
+            log.warning("pgbaton: this database is too old to report errors: run pgbaton upgrade")
+            return []
+
+
+def _conninfo(target: Target, hosts: dict[str, str]) -> str:
+    """With the current password, and with all hosts instead of the one that answered first."""
+    return make_conninfo(target.conninfo(), **hosts)

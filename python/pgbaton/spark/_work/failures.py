@@ -1,0 +1,81 @@
+"""Counts the failed attempts of a call of `process`, and logs each cause once."""
+
+from __future__ import annotations
+
+import logging
+import re
+import time
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from pgbaton._util.log_filter import Block
+from pgbaton.models import FailedAttempts
+from pgbaton.spark._errors import advice_for, shortened
+from pgbaton.spark._work.database import Database
+
+RECOUNT_SECONDS = 30.0
+"""Attempts are read again for at least this long, since they commit out of order."""
+MOST_CAUSES = 1000
+MOST_LOGGED_PER_PLACE = 20
+FRAME = re.compile(r'^  File ".*", (line \d+, in .*)', re.MULTILINE)
+log = logging.getLogger("pgbaton.spark")
+
+
+class Failures:
+    """They are read from the database, since a running task cannot talk to the driver."""
+
+    def __init__(self, databases: Sequence[Database]) -> None:
+        self.retries = 0
+        self.causes: list[FailedAttempts] = []
+        """The most frequent first."""
+        self._databases = databases
+        self._started = time.monotonic()
+        self._settled: list[FailedAttempts] = []
+        self._settled_retries = 0
+        self._settled_until = 0.0
+        self._logged: set[str] = set()
+        self._places: Counter[tuple[str, ...]] = Counter()
+
+    def refresh(self) -> None:
+        until = time.monotonic() - self._started - RECOUNT_SECONDS
+        if until > self._settled_until + RECOUNT_SECONDS:
+            rows = self._read(until)
+            self._settled, self._settled_until = _merged([*self._settled, *rows]), until
+            self._settled_retries += sum(row.retries for row in rows)
+        rows = self._read(None)
+        self.retries = self._settled_retries + sum(row.retries for row in rows)
+        self.causes = _merged([*self._settled, *rows])
+
+    def _read(self, until: float | None) -> list[FailedAttempts]:
+        rows = []
+        for database in self._databases:
+            for queue, row in database.failed_attempts(self._settled_until, until):
+                self._log(queue, row)
+                rows.append(row)
+        return rows
+
+    def _log(self, queue: str, row: FailedAttempts) -> None:
+        """Messages that quote a job's data all differ, so each line of code gets only a few."""
+        place = tuple(FRAME.findall(row.stack or ""))
+        if row.cause in self._logged or self._places[place] >= MOST_LOGGED_PER_PLACE:
+            return
+        self._logged.add(row.cause)
+        self._places[place] += 1
+        details = f"\n{row.stack or ''}".rstrip() + advice_for(row.message)
+        if self._places[place] == MOST_LOGGED_PER_PLACE:
+            details += "\nFurther errors from this place are counted, but not logged."
+        log.warning(
+            "pgbaton: an attempt of job %s in queue %s failed: %s%s",
+            *(row.job_id, shortened(queue), row.message, Block(details)),
+            extra={"pgbaton_event": "failed", "job_id": row.job_id, "queue": queue},
+        )
+
+
+def _merged(rows: Iterable[FailedAttempts]) -> list[FailedAttempts]:
+    causes: dict[str, FailedAttempts] = {}
+    for row in rows:
+        if (first := causes.setdefault(row.cause, row)) is not row:
+            attempts, retries = first.attempts + row.attempts, first.retries + row.retries
+            causes[row.cause] = replace(first, attempts=attempts, retries=retries)
+    return sorted(causes.values(), key=lambda row: -row.attempts)[:MOST_CAUSES]

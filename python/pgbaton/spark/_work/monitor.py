@@ -1,0 +1,110 @@
+"""What the driver of `process` tells its user: warnings, progress lines and the final state."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+import psycopg
+
+from pgbaton._util.log_filter import Block
+from pgbaton.models import JobProgress
+from pgbaton.spark._errors import advice_for, shortened
+from pgbaton.spark._remaining import UNFINISHED, blocked_by, count, excerpt
+from pgbaton.spark._work.database import Database
+from pgbaton.spark._work.failures import Failures
+from pgbaton.spark._work.plan import Plan, pause_after
+from pgbaton.spark._work.reasons import Reason, waiting_for
+
+WATCH_SECONDS = 1.0
+log = logging.getLogger("pgbaton.spark")
+
+
+@dataclass
+class State:
+    """The jobs of all databases at one time."""
+
+    rows: list[JobProgress] = field(default_factory=list)
+    blocked_by: list[str] = field(default_factory=list)
+    waiting_for: list[Reason] = field(default_factory=list)
+
+
+class Monitor:
+    def __init__(self, plan: Plan, databases: Sequence[Database]) -> None:
+        self.failures = Failures(databases)
+        self._plan = plan
+        self._databases = databases
+        self._next_watch = 0.0
+        self._warned: set[object] = set()
+
+    def state(self, with_history: bool = True) -> State:
+        state = State()
+        for database in self._databases:
+            rows = database.progress(database.since if with_history else None)
+            statuses = database.statuses(rows)
+            state.rows += rows
+            state.blocked_by += blocked_by(rows, statuses)
+            state.waiting_for += waiting_for(self._plan, rows, statuses)
+        return state
+
+    def watch(self, is_idle: bool) -> None:
+        """Logs new errors, and an unexpected reason why no task runs."""
+        if (started := time.monotonic()) < self._next_watch:
+            return
+        with suppress(psycopg.Error):  # the work goes on without it
+            self.failures.refresh()
+            for reason in self.state(with_history=False).waiting_for if is_idle else ():
+                if reason.is_unexpected:
+                    self.warn(reason.sentence, (reason.queue, reason.kind))
+        now = time.monotonic()
+        self._next_watch = now + pause_after(now - started, WATCH_SECONDS)
+
+    def warn(self, text: str, subject: object = None) -> None:
+        """Once for each subject, which is the first line by default."""
+        if (subject := subject or text.partition("\n")[0]) not in self._warned:
+            self._warned.add(subject)
+            log.warning("pgbaton: %s", Block(text + advice_for(text)))
+
+    def line(self) -> str:
+        """The end of a progress line."""
+        try:
+            state = self.state()
+        except psycopg.Error:
+            return ", no answer from the database"
+        rows, causes = state.rows, self.failures.causes[:3]
+        counts = (
+            f", {count(rows, 'completed'):,} completed, {count(rows, 'failed'):,} failed,"
+            f" {count(rows, 'blocked'):,} blocked, {count(rows, *UNFINISHED):,} left,"
+            f" {self.failures.retries:,} retries"
+        )
+        errors = [f"{each.attempts:,} x {excerpt(each.message)}" for each in causes]
+        usual = ("ready", "running") if count(rows, "running") else ()
+        waits = [each.sentence for each in state.waiting_for if each.kind not in usual]
+        return "\n  ".join([counts, *errors, *waits, *state.blocked_by])
+
+    def conclude(self, state: State) -> None:
+        """Logs the last errors, and the jobs that the call leaves behind."""
+        self.failures.refresh()
+        for cause in state.blocked_by:
+            log.warning("pgbaton: %s", cause)
+        if scheduled := count(state.rows, "scheduled"):
+            log.warning(
+                "pgbaton: %s left scheduled, because of a delay or snooze beyond the horizon:"
+                " pass a longer horizon, or call process again later",
+                f"{scheduled:,} job{'s' * (scheduled != 1)}",
+            )
+        if not state.rows and (self._plan.job_types or self._plan.tags):
+            self._warn_of_filter()
+
+    def _warn_of_filter(self) -> None:
+        for database in self._databases:
+            for job in database.statuses(database.any_jobs()[:1]).values():
+                log.warning(
+                    "pgbaton: no job has the job_type %s and tags %s, but job %s has %s and %s:"
+                    " check the spelling",
+                    " or ".join(map(shortened, self._plan.job_types or [job.job_type])),
+                    *(list(self._plan.tags), job.job_id, shortened(job.job_type), job.job_tags),
+                )

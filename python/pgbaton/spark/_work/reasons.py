@@ -1,0 +1,73 @@
+"""Says in sentences what the remaining jobs of `process` wait for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+
+from pgbaton.models import JobProgress, JobStatus
+from pgbaton.spark._errors import shortened
+from pgbaton.spark._remaining import UNFINISHED, excerpt
+from pgbaton.spark._work.plan import Plan
+
+SILENCE = timedelta(seconds=10)
+"""A worker with jobs sends a heartbeat every second. This decides only the wording."""
+SENTENCES = {
+    "ready": "a free worker, or a free slot in Spark",
+    "running": "running jobs, such as job {job}",
+    "rate limit": "the rate limit, which allows the next start in {wait}",
+    "concurrency limit": "the limit max_running",
+    "backing_off": "a retry backoff: job {job} runs again in {wait}, after {error}",
+    "delayed": "a delay, a snooze or the rate limit of a key: job {job} is due in {wait}",
+    "dependency": "jobs that must finish first; see why_not_running({job})",
+    "silent worker": (
+        "the lease of job {job}, which expires in {wait}. Its worker {worker} is silent, as after"
+        " a lost executor; a shorter lease shortens this wait"
+    ),
+    "other filter": (
+        "job {job} of type {job_type}, which holds key {key} and does not match this call's"
+        " job_type or tags: run a worker for it, or remove the filter"
+    ),
+}
+
+
+@dataclass(frozen=True)
+class Reason:
+    queue: str
+    kind: str
+    sentence: str
+
+    @property
+    def is_unexpected(self) -> bool:
+        return self.kind in ("silent worker", "other filter")
+
+
+def waiting_for(
+    plan: Plan, rows: Sequence[JobProgress], statuses: Mapping[int, JobStatus]
+) -> Iterator[Reason]:
+    """One reason for each queue and kind, from the examples of the rows."""
+    seen = set()
+    for row in rows:
+        job = statuses.get(row.job_id)
+        if job is None or row.status not in (*UNFINISHED, "scheduled"):
+            continue
+        kind = _kind(plan, job)
+        if kind in SENTENCES and (row.queue, kind) not in seen:
+            seen.add((row.queue, kind))
+            what = SENTENCES[kind].format(
+                job=job.job_id,
+                job_type=shortened(job.job_type),
+                key=shortened(row.singleton_key),
+                worker=shortened(job.worker_id),
+                wait=f"{(job.wait or timedelta()).total_seconds():,.0f} s",
+                error=excerpt(job.last_error or "an error"),
+            )
+            yield Reason(row.queue, kind, f"queue {shortened(row.queue)} waits for {what}")
+
+
+def _kind(plan: Plan, job: JobStatus) -> str:
+    if job.worker_last_seen is not None:
+        return "silent worker" if job.worker_last_seen > SILENCE else "running"
+    has_type = plan.job_types is None or job.job_type in plan.job_types
+    return job.status if has_type and set(plan.tags) <= set(job.job_tags) else "other filter"

@@ -1,0 +1,172 @@
+"""Carries the user's functions, and what they use of Spark, to a worker's own interpreter.
+
+The Spark task passes them on unopened, so their modules are imported only where they run.
+"""
+
+from __future__ import annotations
+
+import io
+import pickle
+import sys
+import threading
+from contextlib import suppress
+from copy import deepcopy
+from dataclasses import dataclass, is_dataclass, replace
+from functools import partial
+from typing import Any, get_type_hints
+
+import pyspark
+from pyspark import TaskContext, cloudpickle
+from pyspark.accumulators import Accumulator
+from pyspark.sql import SparkSession
+
+from pgbaton.spark._jdbc import is_connect
+from pgbaton.tasks import Task, can_be_found, copy_of, find
+
+LARGE_BYTES = 2**20
+Broadcast: Any = getattr(pyspark, "Broadcast", ())  # pyspark-client has none
+
+
+@dataclass(frozen=True)
+class Pickled:
+    """A pickled value, beside the shared variables in it, which Spark itself must ship."""
+
+    data: Any
+    """Bytes, or a broadcast variable with them."""
+    broadcasts: dict[int, Any]
+    accumulators: dict[int, Accumulator[Any]]
+
+    @classmethod
+    def of(cls, value: object) -> Pickled:
+        """On the driver."""
+        pickler = _Pickler(file := io.BytesIO())
+        try:
+            pickler.dump(value)
+        except Exception as error:
+            raise pickle.PicklingError(
+                "the handler, or another function given to process, uses an object that cannot be"
+                f" sent to the executors ({error}). Open clients and connections in lifespan, and"
+                " use them as job.state. The session and DataFrames work only on the driver"
+            ) from None
+        return cls(file.getvalue(), pickler.broadcasts, pickler.accumulators)
+
+    def shared(self, spark: SparkSession) -> Pickled:
+        """Broadcasts a large value once, where Spark would do so for each task."""
+        if is_connect(spark) or len(self.data) < LARGE_BYTES:
+            return self
+        return replace(self, data=spark.sparkContext.broadcast(self.data))
+
+    def for_child(self) -> Pickled:
+        """In the task. Only an encrypted broadcast variable has no file."""
+        states = {
+            number: {"_path": each._path} if hasattr(each, "_path") else {"_value": each.value}
+            for number, each in self.broadcasts.items()
+        }
+        data = self.data if isinstance(self.data, bytes) else self.data.value
+        return Pickled(data, states, self.accumulators)
+
+    def load(self) -> Any:
+        """Also loads the broadcast variables, since each of several threads would load a copy."""
+        for number, state in self.broadcasts.items():
+            registry = sys.modules[Broadcast.__module__]._broadcastRegistry
+            if number not in registry:
+                registry[number] = variable = Broadcast(path="")
+                vars(variable).update(state)
+                _ = variable.value
+        return pickle.loads(self.data)  # noqa: S301
+
+
+class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
+    def __init__(self, file: io.BytesIO) -> None:
+        super().__init__(file)
+        self.broadcasts: dict[int, Any] = {}
+        self.accumulators: dict[int, Accumulator[Any]] = {}
+
+    def reducer_override(self, value: Any) -> Any:
+        if isinstance(value, Task):
+            return _reduce_task(value)
+        if isinstance(value, Accumulator):
+            self.accumulators[value.aid] = value
+        elif isinstance(value, Broadcast):
+            lookup, (number,) = value.__reduce__()
+            value._pickle_registry.clear()  # else this thread's next Spark job would ship it
+            self.broadcasts[number] = value
+            return lookup, (number,)
+        reduced = super().reducer_override(value)
+        if isinstance(value, type) and reduced is not NotImplemented and len(reduced) > 2:
+            _make_decodable(value, attributes=reduced[2][0])
+        return reduced
+
+
+def _make_decodable(kind: type, attributes: dict[str, Any]) -> None:
+    """Prepares a class that is sent by value for a task's codec.
+
+    msgspec's cache cannot be pickled, and the names in annotations exist only on the driver.
+    """
+    was_decoded = attributes.pop("__msgspec_cache__", None) is not None
+    if (was_decoded or is_dataclass(kind)) and (own := attributes.get("__annotations__")):
+        with suppress(AttributeError, NameError, SyntaxError, TypeError):  # not a task's argument
+            hints = get_type_hints(kind, include_extras=True)
+            attributes["__annotations__"] = {name: hints[name] for name in own}
+
+
+def is_importable(task: Task[..., Any]) -> bool:
+    """Whether cloudpickle would send a function in the task's place by name."""
+    by_value = ("__main__", *cloudpickle.cloudpickle.list_registry_pickle_by_value())
+    module = f"{task.function.__module__}."
+    return can_be_found(task) and not any(module.startswith(f"{name}.") for name in by_value)
+
+
+def _reduce_task(task: Task[..., Any]) -> Any:
+    if not is_importable(task):
+        task.check()  # resolves its annotations while their names are known
+        return object.__new__, (Task,), vars(task)
+    original = find(task.function.__module__, task.function.__qualname__)
+    if task is original:
+        return NotImplemented
+    return copy_of, (original,), {"options": task.options, "_result_token": task._result_token}
+
+
+@dataclass(frozen=True)
+class TaskState:
+    """What TaskContext and SparkFiles know in a Spark task."""
+
+    context: dict[str, Any]
+    files: str
+
+    @classmethod
+    def capture(cls, number: int) -> TaskState:
+        """Each task is a Spark job of its own, so its number stands in for the partition."""
+        context = vars(TaskContext.get()) | {"_partitionId": number}
+        return cls(context, pyspark.SparkFiles.getRootDirectory())
+
+    def restore(self) -> None:
+        vars(TaskContext._getOrCreate()).update(self.context)
+        pyspark.SparkFiles._root_directory = self.files
+        pyspark.SparkFiles._is_running_on_worker = True
+
+
+class Accumulators:
+    """Lets several threads add to accumulators, and collects what they add."""
+
+    def __init__(self, accumulators: dict[int, Accumulator[Any]]) -> None:
+        self._lock = threading.RLock()
+        self._changed: set[Accumulator[Any]] = set()
+        # Copied, since zero() may return the very object that addInPlace changes.
+        self._zeros = {number: deepcopy(each._value) for number, each in accumulators.items()}
+        for each in accumulators.values():
+            vars(each)["add"] = partial(self._add, each)
+
+    def take(self) -> dict[int, Any]:
+        """What was added since the last call, by the accumulator's id."""
+        with self._lock:
+            added = {each.aid: each._value for each in self._changed}
+            while self._changed:
+                each = self._changed.pop()
+                each._value = deepcopy(self._zeros[each.aid])
+            return added
+
+    def _add(self, accumulator: Accumulator[Any], term: Any) -> None:
+        with self._lock:
+            Accumulator.add(accumulator, term)
+            self._changed.add(accumulator)

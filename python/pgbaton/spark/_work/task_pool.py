@@ -1,0 +1,92 @@
+"""Runs each task of `process` as a Spark job of its own, so that it can end and start alone."""
+
+from __future__ import annotations
+
+import json
+import threading
+import uuid
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import count
+from queue import Empty, SimpleQueue
+from typing import Any
+
+from pyspark.sql import SparkSession
+
+from pgbaton._connection.policy import Dsn
+from pgbaton.spark._compat import VERSION
+from pgbaton.spark._errors import other_pythons_noted
+from pgbaton.spark._jdbc import is_connect
+from pgbaton.spark._work.plan import Plan, Report
+from pgbaton.spark._work.shipping import Pickled
+from pgbaton.spark._work.supervisor import run_task
+
+
+class TaskPool:
+    """The jobs get the calling thread's tags, job group and scheduler pool."""
+
+    def __init__(self, spark: SparkSession, plan: Plan, dsns: Sequence[Dsn]) -> None:
+        self.active: dict[int, str] = {}
+        """The Spark tag of each task that runs or waits for a slot, by its number."""
+        self._spark = spark
+        self._context: Any = None if is_connect(spark) else spark.sparkContext
+        self._plan = plan
+        self._dsns = dsns
+        self._cancelled: set[str] = set()
+        self._ended: SimpleQueue[tuple[int, Report | BaseException]] = SimpleQueue()
+
+    @property
+    def is_session_stopped(self) -> bool:
+        return bool(self._context._jsc is None if self._context else self._spark.is_stopped)
+
+    def start(self) -> None:
+        """Submits a task with the lowest free number."""
+        number = next(n for n in count() if n not in self.active)
+        work = partial(run_task, self._plan, [Pickled.of(dsn) for dsn in self._dsns], number)
+        frame = self._spark.range(0, 1, 1, 1).mapInArrow(work, "report string")
+        self.active[number] = tag = f"pgbaton-{uuid.uuid4()}"
+        inherit = self._inheritance(tag)
+
+        def run() -> None:
+            try:
+                inherit()
+                with other_pythons_noted():
+                    [row] = frame.collect()
+                self._ended.put((number, Report(**json.loads(row["report"]))))
+            except BaseException as error:
+                self._ended.put((number, error))
+
+        threading.Thread(target=run, name=f"pgbaton task {number}", daemon=True).start()
+
+    def wait(self, seconds: float) -> tuple[int, Report] | None:
+        """The next task that ends within this time. Raises Spark's error if its job failed."""
+        try:
+            number, result = self._ended.get(timeout=max(0.0, seconds))
+        except Empty:
+            return None
+        if isinstance(result, BaseException) and self.active[number] not in self._cancelled:
+            raise result
+        self._cancelled.discard(self.active.pop(number))
+        return number, result if isinstance(result, Report) else Report()
+
+    def cancel(self, number: int) -> None:
+        """Has no effect on a job that Spark has not received yet."""
+        self._cancelled.add(tag := self.active[number])
+        with suppress(Exception):  # the session may be gone
+            (self._context.cancelJobsWithTag if self._context else self._spark.interruptTag)(tag)
+
+    def _inheritance(self, tag: str) -> Callable[[], None]:
+        """A function that gives another thread the Spark settings of this one, and a tag."""
+        spark, context = self._spark, self._context
+        tags = list(spark.getTags()) if context is None or VERSION >= (4, 0) else []
+        properties = context._jsc.sc().getLocalProperties().clone() if context else None
+
+        def inherit() -> None:
+            if context:
+                context._jsc.sc().setLocalProperties(properties)
+            for each in tags:
+                spark.addTag(each)
+            (context.addJobTag if context else spark.addTag)(tag)
+
+        return inherit
