@@ -76,7 +76,7 @@ class Pickled:
         return pickle.loads(self.data)  # noqa: S301
 
 
-class _Pickler(cloudpickle.CloudPickler):  # type: ignore[misc]
+class _Pickler(cloudpickle.CloudPickler):
     def __init__(self, file: io.BytesIO) -> None:
         super().__init__(file)
         self.broadcasts: dict[int, Any] = {}
