@@ -6,6 +6,7 @@
 -- 90m, counted from 1970-01-01 UTC. Each job's header pgbaton-scheduled-at holds its scheduled time.
 -- missed_runs: what to enqueue for times that passed while run_maintenance was not called: coalesce (one job), skip
 -- (none that is over a minute late) or all (one each). The other options are as in enqueue_job.
+-- Sends the notice 01B02 if other schedules share its key in a short, stately or exclusive queue.
 -- Raises PB001, PB005, PB009, PB010, PB011, 22004 or 22023.
 create or replace function pgbaton.create_schedule(
     name text,
@@ -44,6 +45,7 @@ declare
     );
 begin
     v_schedule := pgbaton._store_schedule(v_schedule, 'operate');
+    perform pgbaton._notice_conflict(name, v_queue, pgbaton._now());
     perform pgbaton._audit('create_schedule', queue, null, null, create_schedule.name);
     return v_schedule.next_run_at;
 end;

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from asyncio import Lock
 from collections.abc import AsyncIterator, Callable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
 from time import monotonic
 from typing import Any, Protocol, TypeVar
 
@@ -15,7 +15,7 @@ from psycopg.adapt import Loader
 from psycopg.pq import TransactionStatus
 from psycopg.rows import tuple_row
 
-from pgbaton._client import calls
+from pgbaton._client import calls, notices
 from pgbaton._client.aio.connections import DriverAdapter, was_dropped
 from pgbaton._client.calls import Required, Rows
 from pgbaton._connection.policy import IDLE, STALL, AsyncWatchedConnection, Dsn, WithRole
@@ -166,6 +166,7 @@ class Caller:
         self._encoder = Encoder(encode)
         self._closed = False
         self._is_checked = False
+        self._conflicts: set[str | None] = set()
         self._pid = os.getpid()
 
     async def _rows(
@@ -218,7 +219,14 @@ class Caller:
                     if isinstance(connection, DriverAdapter):
                         return await connection.call(function, arguments, kind)
                     try:
-                        return await _execute(connection, function, arguments, self._jsonb_loader)
+                        with (
+                            notices.conflicts_logged(connection, self._conflicts)
+                            if function in notices.SCHEDULE_CALLS
+                            else nullcontext()
+                        ):
+                            return await _execute(
+                                connection, function, arguments, self._jsonb_loader
+                            )
                     except psycopg.errors.ReadOnlySqlTransaction:
                         if is_pooled:
                             await connection.close()  # the pool replaces it

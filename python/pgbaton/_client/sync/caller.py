@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from threading import Lock
 from time import monotonic
 from typing import Any, Protocol, TypeVar
@@ -16,7 +16,7 @@ from psycopg.adapt import Loader
 from psycopg.pq import TransactionStatus
 from psycopg.rows import tuple_row
 
-from pgbaton._client import calls
+from pgbaton._client import calls, notices
 from pgbaton._client.calls import Required, Rows
 from pgbaton._client.sync.connections import DriverAdapter, was_dropped
 from pgbaton._connection.policy import IDLE, STALL, Dsn, WatchedConnection, WithRole
@@ -167,6 +167,7 @@ class Caller:
         self._encoder = Encoder(encode)
         self._closed = False
         self._is_checked = False
+        self._conflicts: set[str | None] = set()
         self._pid = os.getpid()
 
     def _rows(
@@ -217,7 +218,12 @@ class Caller:
                     if isinstance(connection, DriverAdapter):
                         return connection.call(function, arguments, kind)
                     try:
-                        return _execute(connection, function, arguments, self._jsonb_loader)
+                        with (
+                            notices.conflicts_logged(connection, self._conflicts)
+                            if function in notices.SCHEDULE_CALLS
+                            else nullcontext()
+                        ):
+                            return _execute(connection, function, arguments, self._jsonb_loader)
                     except psycopg.errors.ReadOnlySqlTransaction:
                         if is_pooled:
                             connection.close()  # the pool replaces it
