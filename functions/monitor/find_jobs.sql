@@ -10,7 +10,8 @@
 -- failed).
 --
 -- One call examines at most about 10,000 ranges of jobs, or about 4,000 jobs when each must be read (for error, cause,
--- payload, text, holds_key or enqueue time), and returns what it has found so far. A search for a key uses an index.
+-- payload, text, holds_key or enqueue time), and returns what it has found so far. A search for a key uses an index,
+-- but may scan for the live jobs of a key that has more than 4,000 stored ones.
 -- With created_after, created_before or ended_before, a call also reads each live span. Ordering by time reads one job
 -- in 32 among the next 12,288 ids, and those of them that were enqueued between the jobs of the page. It looks up to
 -- 250,000 ids far in an upgraded database, and in a list that was continued from a job id.

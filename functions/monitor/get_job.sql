@@ -5,6 +5,7 @@ create or replace function pgbaton.get_job(job_id bigint)
 returns pgbaton.job_info
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 begin
     return pgbaton._job_info(job_id, 'monitor');

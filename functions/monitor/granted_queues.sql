@@ -6,6 +6,7 @@ create or replace function pgbaton.granted_queues(action text default 'monitor')
 returns setof text
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 declare
     v_allowed constant integer[] := pgbaton._allowed_queues(action);

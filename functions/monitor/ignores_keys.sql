@@ -5,6 +5,7 @@ create or replace function pgbaton.ignores_keys(queue text)
 returns boolean
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);

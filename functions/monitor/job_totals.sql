@@ -11,6 +11,7 @@ create or replace function pgbaton.job_totals(queue text default null, max_age i
 returns setof pgbaton.job_total
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 declare
     v_queue_ids constant integer[] := pgbaton._queue_filter(queue, 'monitor');

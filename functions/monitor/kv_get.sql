@@ -4,6 +4,7 @@ create or replace function pgbaton.kv_get(key text[])
 returns jsonb
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 declare
     v_allowed constant integer[] := pgbaton._allowed_queues('monitor');

@@ -4,6 +4,7 @@ create or replace function pgbaton.kv_list(prefix text[])
 returns setof pgbaton.kv_entry
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 declare
     v_allowed constant integer[] := pgbaton._allowed_queues('monitor');

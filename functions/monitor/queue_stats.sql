@@ -5,6 +5,7 @@ create or replace function pgbaton.queue_stats(queue text default null)
 returns setof pgbaton.queue_stat
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 declare
     v_queue_ids constant integer[] := pgbaton._queue_filter(queue, 'monitor');

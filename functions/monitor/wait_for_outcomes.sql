@@ -9,6 +9,7 @@ create or replace function pgbaton.wait_for_outcomes(job_ids bigint[], max_wait 
 returns setof pgbaton.job_outcome
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 begin
     return query select * from pgbaton._await_outcomes(job_ids, max_wait, null);

@@ -7,6 +7,7 @@ create or replace function pgbaton.wake_ups()
 returns bigint
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 begin
     if pgbaton._allowed_queues('monitor') is not null then

@@ -3,6 +3,7 @@ create or replace function pgbaton.list_schedules()
 returns setof pgbaton.schedule_info
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 begin
     return query

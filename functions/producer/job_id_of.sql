@@ -4,6 +4,7 @@ create or replace function pgbaton.job_id_of(queue text, dedup_id text)
 returns bigint
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);

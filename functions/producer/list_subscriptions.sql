@@ -3,6 +3,7 @@ create or replace function pgbaton.list_subscriptions(queue text default null)
 returns setof pgbaton.subscription_info
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 declare
     v_queue_ids constant integer[] := pgbaton._queue_filter(queue, 'enqueue');

@@ -4,6 +4,10 @@ create or replace function pgbaton.list_queue_limits()
 returns setof pgbaton.queue_limits
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();

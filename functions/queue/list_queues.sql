@@ -3,6 +3,7 @@ create or replace function pgbaton.list_queues()
 returns setof pgbaton.queue_info
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
+set jit = off
 as $$
 declare
     v_allowed constant integer[] := pgbaton._allowed_queues('operate');

@@ -11,11 +11,17 @@ declare
     v_unfinished constant jsonb := jsonb '["waiting", "pending", "active", "retry", "unknown_retry", "cancelling"]';
     v_max_scanned constant integer := 25000;
     v_max_matches constant integer := 500;
+    v_max_stored constant integer := 4096;
     v_is_indexed constant boolean := pgbaton._has_key_index();
     v_scanned bigint;
 begin
     if v_states <> '[]' and v_states <@ (v_unfinished || '"failed"') then
         job_ids := case when v_states <@ v_unfinished then pgbaton._live_ids_of_key(queue_ids, v_key) end;
+        if job_ids is null and v_is_indexed then
+            -- The index also holds the key's history. If that is long, scanning the live jobs is the safer choice.
+            job_ids := array(select k.id from pgbaton.job as k where k.singleton_key = v_key limit v_max_stored);
+            job_ids := case when cardinality(job_ids) < v_max_stored then job_ids end;
+        end if;
         return;
     end if;
     -- Ordered by key as well, so that the planner cannot prefer the primary key.

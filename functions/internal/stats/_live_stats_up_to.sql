@@ -11,12 +11,16 @@ set jit = off
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();
+    v_first_id constant integer := (select coalesce(min(i.id), 0) from unnest(queue_ids) as i (id));
+    v_last_id constant integer := (select coalesce(max(i.id), 2147483647) from unnest(queue_ids) as i (id));
 begin
     return query
     with timed as (
         select s.queue_id, s.state, s.hi - s.lo + 1 as jobs, s.changed_at, s.attempt, s.held_key
         from only pgbaton.span as s
         where not s.ready and s.state in ('pending', 'retry', 'unknown_retry', 'failed') and s.run_at is not null
+            -- The index tests a range itself, so the rows of other queues are not fetched.
+            and s.queue_id between v_first_id and v_last_id
             and (_live_stats_up_to.queue_ids is null or s.queue_id = any (_live_stats_up_to.queue_ids))
         order by s.run_at, s.queue_id
         limit most
@@ -44,8 +48,7 @@ begin
             cross join lateral (
                 select s.state, s.hi - s.lo + 1 as jobs from pgbaton.claimable_span as s
                 where s.lane_id = h.lane_id and s.position >= h.head
-                order by s.position
-                limit most
+                limit most  -- unordered: through this view, the planner would sort the whole lane
             ) as c
             limit most
         ) as s
