@@ -11,7 +11,10 @@ set jit = off
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();
-    v_allowed constant integer[] := pgbaton._allowed_queues('operate');
+    -- An unrestricted monitor that was granted this function, such as an autoscaler, sees all queues.
+    v_allowed constant integer[] := case
+        when pgbaton._allowed_queues('monitor') is not null then pgbaton._allowed_queues('operate')
+    end;
 begin
     return query
     select

@@ -1,7 +1,7 @@
 -- For the supervisor of a worker process that has died: takes the jobs of the workers that ran in it, and returns how
 -- many they held. A single job is taken as the cause: it loses the attempt, and fails with error_message if that was
 -- its last. Several jobs go back to their places without losing an attempt, so the supervisor must then run jobs one at
--- a time to find the cause.
+-- a time to find the cause. The audit log gets a row for each queue in which they held jobs.
 -- Raises PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.report_crash(worker_ids text[], error_message text)
 returns integer
@@ -41,6 +41,13 @@ begin
         );
         perform pgbaton._release(array(select s::pgbaton.span from unnest(v_spans) as s where s.state = 'active'), '0');
     end if;
+    perform pgbaton._audit(
+        'report_crash', (select q.name from pgbaton.queue as q where q.id = s.queue_id),
+        min(s.lo) filter (where v_jobs = 1), min(s.singleton_key) filter (where v_jobs = 1),
+        concat_ws(': ', string_agg(distinct s.worker_id, ', ' order by s.worker_id), error_message)
+    )
+    from unnest(v_spans) as s
+    group by s.queue_id;
     return v_jobs::integer;
 end;
 $$;

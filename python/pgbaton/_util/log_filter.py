@@ -9,7 +9,8 @@ from numbers import Number
 from pgbaton._util.text import printable, printable_lines
 
 LOGGERS = tuple(
-    f"pgbaton.{name}" for name in ("django", "http", "install", "spark", "streams", "schedules", "worker")
+    f"pgbaton.{name}"
+    for name in ("django", "http", "install", "spark", "streams", "schedules", "worker")
 )
 
 
