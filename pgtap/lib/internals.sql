@@ -312,5 +312,5 @@ select
     (select count(*) from pgbaton.enqueue_duplicate) as duplicates;
 
 -- Gives each key that has lost its holder an event, and leaves that to the next claim.
-create function tap.restore_key_events() returns void
+create or replace function tap.restore_key_events() returns void
 language sql as $$ select pgbaton._repair_keys(pgbaton._keys_to_repair(100)) $$;
