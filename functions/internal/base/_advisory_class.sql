@@ -16,6 +16,7 @@ as $$
         when 'unseen key' then 9  -- replaces a row of key_lock that the producer's snapshot cannot see
         when 'inbox part' then 10  -- partitions of the same number that are not sorted by key
         when 'key pause' then 11  -- held only while pause_xid_seq is raised
+        when 'list claim' then 12  -- a claim that may take a waiting list; never waited for
         else name::integer  -- raises; a null class would silently lock nothing
     end
 $$;

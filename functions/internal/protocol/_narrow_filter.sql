@@ -16,6 +16,7 @@ declare
     v_open_types text[];
     v_takes_new_types boolean;
     v_wait interval;
+    v_lists integer;
 begin
     for v_queue in
         select q.* from pgbaton.queue as q
@@ -41,6 +42,17 @@ begin
                 v_wait := pgbaton._list_wait(
                     v_queue, v_types, tags, v_entry.min_jobs, coalesce(v_entry.jobs_per_key, 1), v_entry.max_wait
                 );
+                -- Workers that wake together must not divide one list. Count again under the lock; without it,
+                -- another claim is taking a list, so there must be a second one.
+                if is_claim and v_wait = '0' then
+                    v_lists := case when pg_try_advisory_xact_lock(
+                        pgbaton._advisory_class('list claim'), hashtext(row(v_queue.id, v_types, tags)::text)
+                    ) then 1 else 2 end;
+                    v_wait := pgbaton._list_wait(
+                        v_queue, v_types, tags, v_lists * v_entry.min_jobs, coalesce(v_entry.jobs_per_key, 1),
+                        v_entry.max_wait
+                    );
+                end if;
                 if v_wait > '0' then
                     -- A list that fills up starts within a twentieth of the wait that its user accepts.
                     wait := least(wait, v_wait, greatest(v_entry.max_wait / 20, '0.02 seconds'), '1 second');
