@@ -2,9 +2,11 @@
 -- and acknowledge. Worker names are scoped to the caller's set of granted queues.
 -- capacity: how many jobs it can run concurrently.
 -- tags: the tags that it filters by.
+-- subscriptions: the queues and job types that it handles, as for report_and_claim; null if unknown. report_leftovers
+-- leaves their jobs to it.
 -- Raises PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.worker_heartbeat(
-    worker_id text, capacity integer default null, tags text[] default '{}'
+    worker_id text, capacity integer default null, tags text[] default '{}', subscriptions jsonb default null
 )
 returns bigint[]
 language plpgsql volatile security definer
@@ -24,10 +26,17 @@ begin
             message = format('capacity is %s', capacity),
             hint = 'Pass how many jobs the worker can run at once, or null.';
     end if;
-    insert into pgbaton.worker as w (worker_id, capacity, tags, started_at, heartbeat_at, queue_ids)
-    values (worker_id, capacity, pgbaton._normalize_tags(tags), v_now, v_now, coalesce(v_allowed, '{}'))
+    if subscriptions is not null then
+        perform pgbaton._subscription_filter(subscriptions);  -- checks them
+    end if;
+    insert into pgbaton.worker as w (worker_id, capacity, tags, started_at, heartbeat_at, queue_ids, subscriptions)
+    values (worker_id, capacity, pgbaton._normalize_tags(tags), v_now, v_now, coalesce(v_allowed, '{}'), subscriptions)
     on conflict on constraint worker_pkey do update
-    set capacity = excluded.capacity, tags = excluded.tags, heartbeat_at = excluded.heartbeat_at;
+    set capacity = excluded.capacity, tags = excluded.tags, heartbeat_at = excluded.heartbeat_at,
+        -- Keeping an equal value saves writing a long one again.
+        subscriptions = case
+            when w.subscriptions = excluded.subscriptions then w.subscriptions else excluded.subscriptions
+        end;
 
     return array(
         select g.id

@@ -442,10 +442,11 @@ def work(client: Client) -> None:
     assert client.queue_stats("mail")[0].dlq == 2
 
     assert client.worker_heartbeat("worker", capacity=4, tags=["x"]) == []
-    client.worker_heartbeat("gone")
+    client.worker_heartbeat("gone", subscriptions=[("orders", None)])
     assert client.unregister_worker("gone")
     assert not client.unregister_worker("gone")
     assert client.take_lease_failures(["orders"], ["none"], ["none"]) == []
+    assert not client.has_rate_limit("orders")
     assert client.scheduled_jobs("orders", "none") == []
     assert client.report_leftovers("w", "orders", [1], ["no"], "none", ["none"]) == []
     assert client.run_maintenance()["recovered"] == 0

@@ -473,6 +473,7 @@ ENDS_NO_RUNNING_JOB = {
     "stop_waiting",
     "unregister_worker",
     "take_lease_failures",
+    "has_rate_limit",
     "scheduled_jobs",
     "report_leftovers",
     "update_queue",

@@ -8,6 +8,7 @@ create table pgbaton.worker (
     started_at timestamptz not null,
     heartbeat_at timestamptz not null,
     queue_ids integer[] not null default '{}',
+    subscriptions jsonb,
     constraint worker_pkey primary key (worker_id, queue_ids)
 ) with (fillfactor = 50);
 comment on table pgbaton.worker is
@@ -20,6 +21,7 @@ comment on column pgbaton.worker.heartbeat_at is 'Last heartbeat.';
 comment on column pgbaton.worker.queue_ids is
 'The queues to which its role is restricted; {} if it is not. Part of the key, so that a role restricted to other queues
 cannot send heartbeats in its name.';
+comment on column pgbaton.worker.subscriptions is 'The queues and job types that it handles; null if unknown.';
 
 -- A row of sleeper gets a new id whenever it changes, and scans start at sleeper_floor_seq, so they skip dead rows.
 create sequence pgbaton.sleeper_id_seq as bigint;

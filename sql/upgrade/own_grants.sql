@@ -25,6 +25,7 @@ declare
         {"needs": ["list_queues"], "gets": ["list_queue_limits"]},
         {"needs": ["claimed_jobs"], "gets": ["isolate_jobs", "isolated_jobs"]},
         {"needs": ["report_and_claim"], "also": ["isolated_jobs"]},
+        {"needs": ["report_and_claim"], "gets": ["has_rate_limit"]},
         {"needs": ["declare_schedule", "worker_heartbeat"], "gets": ["scheduled_jobs", "report_leftovers"]},
         {"needs": ["queue_progress", "report_crash"], "gets": ["failed_attempts", "job_statuses"],
             "also": ["wait_for_jobs"]},

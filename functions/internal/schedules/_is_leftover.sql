@@ -8,6 +8,11 @@ language plpgsql stable
 as $$
 declare
     v_now constant timestamptz := report.reported_at;
+    v_is_other_type constant boolean := coalesce(job_type <> all (job_types), false);
+    -- A worker that ran beside the job's own has not replaced it, so that one may only be restarting.
+    v_ran_beside constant boolean := v_is_other_type and exists (
+        select from pgbaton.worker as w where w.worker_id = (report).worker_id and w.started_at < (job).created_at
+    );
 begin
     -- A silent worker counts as dead after a lease and two missed heartbeats. Only the time during which the reporter
     -- reached the database counts, since an outage silences all workers.
@@ -20,13 +25,23 @@ begin
                 where w.worker_id = r.worker_id
                 having count(*) > 0
             ) > v_now - lease - interval '2 minutes', true)
-    -- Workers that send no reports are known only by a schedule that they confirm every minute, and run on time.
+    -- A worker without a periodic task on this key sends no reports, but its heartbeat names its job types.
+    ) and not exists (
+        select from pgbaton.worker as w
+        cross join lateral jsonb_to_recordset(w.subscriptions) as s (queue text, job_type text)
+        where v_is_other_type and w.worker_id <> (report).worker_id
+            and greatest(w.heartbeat_at, (report).reporting_since) > v_now - lease - interval '2 minutes'
+            and (w.queue_ids = '{}' or (report).queue_id = any (w.queue_ids))
+            and w.tags <@ (select l.tags from pgbaton.lane as l where l.id = (job).lane_id)
+            and coalesce(s.queue = (select q.name from pgbaton.queue as q where q.id = (report).queue_id), true)
+            and coalesce(s.job_type = _is_leftover.job_type, true)
+    -- Other programs are known only by a schedule that they confirm every minute, and run on time.
     ) and not exists (
         select from pgbaton.schedule as o
         where o.queue_id = (report).queue_id and coalesce(o.singleton_key, '') = (report).singleton_key
-            and o.job_type = _is_leftover.job_type and (o.payload = (job).payload or o.job_type <> all (job_types))
+            and o.job_type = _is_leftover.job_type and (o.payload = (job).payload or v_is_other_type)
             and (o.declared_at is null or o.declared_at > v_now - interval '3 minutes' and (
-                o.is_paused or o.last_error is not null or o.next_run_at > v_now - interval '5 seconds'
+                v_ran_beside or o.is_paused or o.last_error is not null or o.next_run_at > v_now - interval '5 seconds'
             ))
     );
 end;

@@ -11,7 +11,16 @@ from typing import Any
 
 from pgbaton._runtime.coding import Coding
 from pgbaton._runtime.culprits import is_unexplained, may_share_retry, trial_for
-from pgbaton._runtime.outcomes import Completed, Outcome, Stopped, of_error, of_result
+from pgbaton._runtime.outcomes import (
+    Completed,
+    Failed,
+    Outcome,
+    Released,
+    Stopped,
+    Unstarted,
+    of_error,
+    of_result,
+)
 from pgbaton._runtime.running import FIELDS, Handler, Run, RunningJob
 from pgbaton._runtime.settings import Default
 
@@ -35,6 +44,8 @@ class Batch:
         assert isinstance(first.handler.function, BatchFunction)
         self.trial = trial_for(runs)
         """Runs alone if the call fails without naming a cause; see `culprits`."""
+        self._left_out = self.trial.job.id if self.trial and not first.may_start_twice else None
+        """Under a rate limit, the job of the trial is not in the call."""
         self._runs = runs
         self._function = first.handler.function
         self._rules = first.handler.rules
@@ -50,6 +61,8 @@ class Batch:
     def outcomes(self, of_call: Outcome) -> list[Outcome]:
         """Concludes the runs. If the call did not complete, its outcome is that of each job."""
         own = self._undecoded | (self._returned if isinstance(of_call, Completed) else {})
+        if self._left_out is not None and not _is_retried(self.call.interpret(of_call)):
+            own[self._left_out] = Unstarted()
         stopped = self.call.has_seen_cancel or any(run.has_seen_cancel for run in self._runs)
         for run in self._runs:
             if stopped and run.cancel_reason and self.call.cancel_reason:
@@ -59,12 +72,20 @@ class Batch:
         return [run.conclude(own.get(run.job.id, of_call)) for run in self._runs]
 
     def needs_trial(self, of_call: Outcome) -> bool:
-        """Whether the call failed or timed out, and any of its jobs may be the cause."""
+        """Whether all jobs failed with one error, and any of them may be the cause."""
+        called = [run.job.id for run in self._called() if run.job.id not in self._undecoded]
+        own = self._returned if isinstance(of_call, Completed) else {}
+        common = self.call.interpret(of_call)
+        outcomes = [own.get(job_id, common) for job_id in called]
         return (
-            is_unexplained(self.call.interpret(of_call))
+            all(map(is_unexplained, outcomes))
+            and len({one.message for one in outcomes if isinstance(one, Failed)}) == 1
             and all(run.cancel_reason in (None, "timeout") for run in self._runs)
             and not (self.trial and self.trial.job.id in self._undecoded)
         )
+
+    def _called(self) -> list[Run]:
+        return [run for run in self._runs if run.job.id != self._left_out]
 
     def _interrupt(self, run: Run) -> None:
         """A cancelled job does not interrupt the others; they are released if a lost one does."""
@@ -88,12 +109,12 @@ class Batch:
                 self._note(jobs, await self._function(jobs.copy()))
 
     def _decode(self, stack: ExitStack) -> list[RunningJob]:
-        for run in self._runs:
+        for run in self._called():
             try:
                 stack.enter_context(self._function.coding.decoded(run.job))
             except Exception as error:
                 self._undecoded[run.job.id] = of_error(error, self._rules)
-        return [run.job for run in self._runs if run.job.id not in self._undecoded]
+        return [run.job for run in self._called() if run.job.id not in self._undecoded]
 
     def _note(self, jobs: list[RunningJob], returned: object) -> None:
         if returned is None:
@@ -115,6 +136,12 @@ class Batch:
             return of_result(self._function.coding.result(job, value))
         except Exception as error:
             return of_error(error, self._rules)
+
+
+def _is_retried(outcome: Outcome) -> bool:
+    return isinstance(outcome, Released) or (
+        isinstance(outcome, Failed) and not outcome.is_permanent
+    )
 
 
 def group_of(run: Run) -> object:

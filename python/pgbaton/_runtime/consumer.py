@@ -41,7 +41,7 @@ class Consumer:
         self.renewer = Renewer(context, self.executor.expect_end)
         self.subscriptions = Subscriptions(context, self.executor.can_start)
         self.waiter = Waiter(context, self.queues, self.subscriptions)
-        self.heartbeat = Heartbeat(context)
+        self.heartbeat = Heartbeat(context, queues)
         self.lease_failures = LeaseFailures(context, queues, self.observers)
         self._fetching: asyncio.Task[None] | None = None
         self._may_be_listed = False

@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 
 import psycopg
 
@@ -190,18 +191,21 @@ class Fetcher:
         self.executor.begin(slots, free)
 
     async def _read_cohorts(self, slots: list[Slot]) -> None:
-        """Finds out which retried jobs belong to a list that was split."""
+        """Finds out which retried jobs belong to a list that was split, and which have a rate."""
         runs = [slot.runs[0] for slot in slots if slot.runs and may_share_retry(slot.runs[0])]
         if not runs:
             return
-        database, token = self.context.database, runs[0].job.lease_token
+        database, stopping = self.context.database, self.context.lifecycle.stopping
+        client, token = database.client, runs[0].job.lease_token
+        cohorts, unlimited = {}, set()
         with suppress(psycopg.Error):  # a culprit still fails alone, on its last attempt
-            found = await database.retrying(
-                lambda: database.client.isolated_jobs(token), self.context.lifecycle.stopping
-            )
+            found = await database.retrying(partial(client.isolated_jobs, token), stopping)
             cohorts = {one.job_id: one.cohort for one in found}
-            for run in runs:
-                run.cohort = cohorts.get(run.job.id)
+            for queue in {run.job.queue for run in runs}:
+                if not await database.retrying(partial(client.has_rate_limit, queue), stopping):
+                    unlimited.add(queue)
+        for run in runs:
+            run.cohort, run.may_start_twice = cohorts.get(run.job.id), run.job.queue in unlimited
 
     async def _pause(self, seconds: float, has_jobs: bool) -> None:
         slots, wake = self.context.slots, self.context.wake

@@ -19,10 +19,11 @@ IDLE_SECONDS = 60.0
 
 
 class Heartbeat:
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, queues: list[str]) -> None:
         self.claimed = asyncio.Event()
         self._context = context
         self._client = context.database.client
+        self._subscriptions = context.handlers.subscriptions(queues)
 
     async def serve(self) -> None:
         while True:
@@ -36,7 +37,7 @@ class Heartbeat:
         settings = self._context.settings
         cancelled = set(
             await self._client.worker_heartbeat(
-                settings.worker_id, settings.capacity, settings.tags
+                settings.worker_id, settings.capacity, settings.tags, self._subscriptions
             )
         )
         runs = list(self._context.slots.runs())

@@ -169,6 +169,8 @@ class Run:
     """The next job of its key batch is in the same list."""
     cohort: int | None = None
     """The part of a split list that it belongs to."""
+    may_start_twice: bool = True
+    """False under a rate limit, which has counted only one start."""
     retry_group: int | None = None
     """Shared by the jobs of a list, so that they come back together."""
     is_suspect: bool = False

@@ -188,3 +188,37 @@ def test_a_key_has_full_lists_again_after_an_outage(dsn, client, monkeypatch):
     client.enqueue_batch("orders", range(21), ["a"] * 21)
     assert worker.run(burst=True).completed == 21
     assert sizes == [20, 1, 1, 1, 20]
+
+
+def test_a_list_is_split_when_the_handler_returns_an_error_for_every_job(dsn, client):
+    worker = Worker(dsn)
+
+    @worker.batch_handler("mail", max_size=50)
+    def insert(jobs):
+        is_bad = any(job.payload == 0 for job in jobs)
+        return {job.id: ValueError() for job in jobs if is_bad}
+
+    good = client.enqueue_batch("mail", range(50))[1:]
+    drain(client, worker, good)
+    assert max(client.get_job(job_id).attempt for job_id in good) <= 8
+
+
+@pytest.mark.parametrize("rate", ["rate", "key_rate"])
+@pytest.mark.parametrize("cause", ["a bad job", "an outage", "Retry"])
+def test_under_a_rate_limit_no_job_starts_twice_in_an_attempt(dsn, client, rate, cause):
+    limit = {f"{rate}_count": 100, f"{rate}_interval": timedelta(seconds=0.1)}
+    client.set_queue_limits("orders", **limit)
+    worker, starts, accepted = Worker(dsn), [], []
+
+    @worker.batch_handler("orders", max_size=20)
+    def insert(jobs):
+        starts.extend((job.id, job.attempt) for job in jobs)
+        if any(job.payload == 0 for job in jobs) if cause == "a bad job" else jobs[0].attempt < 4:
+            raise Retry() if cause == "Retry" else ValueError()
+        accepted.extend(job.id for job in jobs)
+
+    ids = client.enqueue_batch("orders", range(20), [str(n) for n in range(20)])
+    drain(client, worker, ids)
+    assert len(starts) == len(set(starts))
+    assert sorted(accepted) == (ids[1:] if cause == "a bad job" else ids)
+    assert max(client.get_job(job_id).attempt for job_id in accepted) <= 8

@@ -172,6 +172,17 @@ def test_an_old_worker_leaves_a_run_to_new_workers_until_they_stop(dsn, client, 
     assert removes(old, client, conn)
 
 
+def test_a_run_stays_for_a_worker_that_has_its_task_without_a_schedule(dsn, client, conn):
+    failed_run(client, {}, "other")
+    own, other = worker_of(dsn, periodic(takes_rows)), Worker(dsn)
+    other.add(task("orders", "other", key=lambda: "k")(takes_rows))
+    other.handler("mail")(lambda job: None)
+    with running(other):
+        wait_for_state(client, client.enqueue_job("mail"), "completed")
+        assert not removes(own, client, conn)
+    assert removes(own, client, conn)
+
+
 def test_a_removed_run_can_be_retried_by_a_later_release(dsn, client, conn):
     job_id = failed_run(client, {"rows": 5})
     assert removes(worker_of(dsn, periodic(lambda: None)), client, conn)

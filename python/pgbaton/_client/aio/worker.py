@@ -682,7 +682,11 @@ class WorkerCalls(Caller):
         )
 
     async def worker_heartbeat(
-        self, worker_id: str, capacity: int | None = None, tags: Iterable[str] | None = None
+        self,
+        worker_id: str,
+        capacity: int | None = None,
+        tags: Iterable[str] | None = None,
+        subscriptions: Iterable[Subscription] | None = None,
     ) -> list[int]:
         """Records that a worker is alive.
 
@@ -690,6 +694,8 @@ class WorkerCalls(Caller):
             worker_id (str): name of the worker, 1 to 255 bytes.
             capacity (int): jobs it can run at once; default unknown.
             tags (Iterable[str]): the tags that it filters by; default {}.
+            subscriptions (Iterable[Subscription]): the pairs of queue and job type that it handles;
+                default unknown.
 
         Returns:
             list[int]: ids of its jobs that were cancelled: stop them and acknowledge.
@@ -703,7 +709,23 @@ class WorkerCalls(Caller):
             {"worker_id": text(worker_id)},
             capacity=integer(capacity),
             tags=texts(tags),
+            subscriptions=subscription_list(subscriptions),
         )
+
+    async def has_rate_limit(self, queue: str) -> bool:
+        """Whether a queue limits how often jobs start, in total or for each key.
+
+        Args:
+            queue (str): the queue's name.
+
+        Returns:
+            bool: if true, a worker must start each claimed job at most once.
+
+        Raises:
+            UnknownQueue: there is no such queue.
+            NotPermitted: the role is queue-restricted and may not do this.
+        """
+        return await self._value(bool, "has_rate_limit", {"queue": text(queue)})
 
     async def unregister_worker(self, worker_id: str) -> bool:
         """Records that a worker has stopped, so that `list_workers` no longer shows it.
