@@ -1,6 +1,7 @@
 -- Throughput, backlog, failures and latency of a queue over the last period, oldest first, with one point for each step
--- in which sample_queues was called. period and step are from 1 minute to 1 day. Rates are null for the first point,
--- and where job_totals had not counted again. Raises PB001, PB009, 22004 or 22023.
+-- in which run_maintenance or sample_queues ran. period and step are from 1 minute to 1 day. Rates are null for the
+-- first point, and are estimates above about 10,000 jobs between two samples or 5,000 live jobs.
+-- Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.queue_history(
     queue text, period interval default '1 hour', step interval default '1 minute'
 )

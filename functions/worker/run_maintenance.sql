@@ -2,7 +2,7 @@
 -- lanes and finished jobs past retention, makes due jobs claimable, recovers expired leases, passes on keys, repairs
 -- state left by a crash, expires dead letters, logs long blocks, forgets workers that have been silent for a day, and
 -- removes daily partitions, if there are any. Returns what it did (partitions_added is always 0); a
--- queue-restricted role sees only which steps failed.
+-- queue-restricted role sees only which steps failed. It also takes this minute's samples for queue_history.
 --
 -- It does nothing while another session is running it, while sequences are behind, or on a logical subscriber. With
 -- once_a_minute, which each Worker passes, it also does nothing if it has already run in the current clock minute. Call
@@ -52,7 +52,7 @@ begin
     -- The order of the tasks. _maintenance_task defines them.
     foreach v_step in array array[
         -- First, because they may take seconds, and later tasks lock rows that producers and workers need.
-        'retention', 'orphans', 'jobs of old days',
+        'retention', 'orphans', 'jobs of old days', 'samples',
         'log of blocked keys', 'ends of blocks', 'blocks of long ago', 'dedup ids', 'rows staged by Spark',
         'runs of Spark', 'sleepers', 'sleepers that are gone', 'workers', 'lease losses', 'lost events', 'keys',
         'rates of keys', 'starts of keys', 'suspect jobs', 'sweep', 'clock',

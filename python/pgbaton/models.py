@@ -55,6 +55,7 @@ __all__ = [
     "QueuePolicy",
     "QueueStat",
     "ReportedJob",
+    "RetryCause",
     "ScheduleInfo",
     "Sleep",
     "SubscriptionInfo",
@@ -563,6 +564,17 @@ class FailureCause:
     first_failed_at: datetime
     last_failed_at: datetime
     last_job_id: int
+    last_error: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class RetryCause:
+    """Jobs of a queue that are being retried after errors that differ only in ids and numbers."""
+
+    queue: str
+    cause: str
+    jobs: int
+    last_failed_at: datetime
     last_error: str | None
 
 

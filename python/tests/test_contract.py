@@ -720,6 +720,7 @@ def look(client: Client) -> None:
     assert total.lease_losses == 0
     assert client.estimate_live_stats("mail")[0].dlq == live.dlq
     assert sum(cause.jobs for cause in client.failure_causes("mail", max_jobs=1000)) == live.dlq
+    assert all(cause.queue == "mail" for cause in client.retry_causes("mail"))
     client.sample_queues()
     *_, point = client.queue_history("mail", period=timedelta(days=1), step="5 minutes")
     assert point.dead_letters == live.dlq

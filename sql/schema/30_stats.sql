@@ -68,6 +68,8 @@ create table pgbaton.queue_sample (
     timed_jobs bigint not null,
     wait_seconds double precision not null,
     run_seconds double precision not null,
+    live_jobs bigint,
+    last_job_id bigint,
     constraint queue_sample_pkey primary key (queue_id, minute)
 );
 comment on table pgbaton.queue_sample is
@@ -75,7 +77,7 @@ comment on table pgbaton.queue_sample is
 comment on column pgbaton.queue_sample.queue_id is 'The queue.';
 comment on column pgbaton.queue_sample.minute is 'Minute of the UTC day, 0 to 1439.';
 comment on column pgbaton.queue_sample.sampled_at is 'When the sample was taken.';
-comment on column pgbaton.queue_sample.counted_at is 'When job_totals last updated the counters.';
+comment on column pgbaton.queue_sample.counted_at is 'The time up to which the counters count.';
 comment on column pgbaton.queue_sample.enqueued is 'Counter of enqueued jobs.';
 comment on column pgbaton.queue_sample.completed is 'Counter of completed jobs.';
 comment on column pgbaton.queue_sample.failed_attempts is 'Counter of failed attempts.';
@@ -84,6 +86,8 @@ comment on column pgbaton.queue_sample.dead_letters is 'Dead letters.';
 comment on column pgbaton.queue_sample.timed_jobs is 'Counter of the finished jobs in wait_seconds and run_seconds.';
 comment on column pgbaton.queue_sample.wait_seconds is 'Their total time from being due to the last claim.';
 comment on column pgbaton.queue_sample.run_seconds is 'Their total time from the last claim to finishing.';
+comment on column pgbaton.queue_sample.live_jobs is 'All live jobs; null if there were too many to count.';
+comment on column pgbaton.queue_sample.last_job_id is 'The value of job_id_seq.';
 
 -- No foreign key: a concurrent drop_queue would make maintenance fail.
 create table pgbaton.key_block (
@@ -202,6 +206,16 @@ create type pgbaton.queue_history_point as (
 comment on type pgbaton.queue_history_point is
 'One step of a queue''s history. Rates are jobs, or failed attempts, per second since the previous point; the means are
 of the jobs that finished in that time. backlog and dead_letters are the highest samples of the step.';
+
+create type pgbaton.retry_cause as (
+    queue text,
+    cause text,
+    jobs bigint,
+    last_failed_at timestamptz,
+    last_error text
+);
+comment on type pgbaton.retry_cause is
+'Jobs of a queue that are being retried after similar errors. last_error: the first 1,000 characters of the latest.';
 
 create type pgbaton.job_progress as (
     queue text,

@@ -83,6 +83,8 @@ begin
             set next_run_at = least(s.next_run_at, pgbaton._cron_next(s.cron, s.time_zone, at)),
                 last_run_at = least(s.last_run_at, at)
             where s.name = subject;
+        -- Monitoring:
+        when 'samples' then perform pgbaton._sample_queues(null);
         -- Cleanup:
         when 'retention' then return pgbaton._expire_jobs(at);
         when 'orphans' then return pgbaton._delete_orphans(at);

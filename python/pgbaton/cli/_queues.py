@@ -351,7 +351,7 @@ def history(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Show throughput, backlog, failures and latency from the samples that the gateway records."""
+    """Show throughput, backlog, failures and latency from the samples that maintenance records."""
     with client_of(dsn) as client:
         rows = client.queue_history(queue, period, step)
     print_rows(rows, [field.name for field in fields(QueueHistoryPoint)], as_json, "no samples")

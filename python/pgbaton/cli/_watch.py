@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import suppress
 from typing import Annotated
 
+import psycopg
 import typer
 from rich.table import Table
 from rich.text import Text
 
+from pgbaton._client.failing import failing_queues
 from pgbaton._util.text import printable
 from pgbaton.cli._errors import UNHEALTHY, say
 from pgbaton.cli._hints import in_commands
 from pgbaton.cli._io import AsJson, Dsn, MaybeQueue, client_of, out, print_json, print_rows
 from pgbaton.cli._key_notes import ignored_keys
+from pgbaton.cli._text import one_line
+from pgbaton.client import Client
 from pgbaton.models import HealthCheck
 
 BLOCKED_JOBS = [
@@ -38,16 +44,24 @@ def doctor(
     """Check server and queues, with advice; exit code 3 when something is bad."""
     with client_of(dsn) as client:
         checks = client.health()
-        notes = list(ignored_keys(client))
+        notes = [*_failing_attempts(client), *ignored_keys(client)]
     if as_json:
         print_json(checks)
     else:
         out().print(health_table(checks))
-    for note in notes:  # not a check: keys may be labels, and the exit code must not change
+    for note in notes:  # not checks: both can be normal, and the exit code must not change
         say(f"note: {note}", "yellow")
     unhealthy = {"bad", "warn"} if strict else {"bad"}
     if any(check.status in unhealthy for check in checks):
         raise typer.Exit(UNHEALTHY)
+
+
+def _failing_attempts(client: Client) -> Iterator[str]:
+    with suppress(psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
+        for found in failing_queues(client.estimate_live_stats(), client.retry_causes()):
+            jobs = "1 job" if found.jobs == 1 else f"{found.jobs:,} jobs"
+            cause = f"; most common error: {one_line(found.error, 200)}" if found.error else ""
+            yield f"attempts are failing in queue {found.queue}: {jobs} retrying{cause}"
 
 
 def health_table(checks: list[HealthCheck]) -> Table:

@@ -130,6 +130,7 @@ def most_legs(legs: Legs) -> str:
 def fill_queues(client: Client, dsn: str, legs: DataFrame, total: int) -> list[Enqueued]:
     """One job for each leg: in order per aircraft, or without order where it is not known."""
     pipeline().create_queues(client)
+    client.sample_queues()  # the charts start here; the workers' maintenance continues them
     with progress_bar("enqueue", total, lambda: live_jobs(client)):
         filled: list[Enqueued] = pipeline().enqueue_legs(legs, dsn)
     return filled

@@ -1,4 +1,4 @@
-"""Data for the dashboard's key view, queue view and failure causes."""
+"""Data for the dashboard's key view, queue view, sparklines and failure causes."""
 
 from __future__ import annotations
 
@@ -22,6 +22,16 @@ PERIODS = {
     "hour": (timedelta(hours=1), timedelta(minutes=1)),
     "day": (timedelta(days=1), timedelta(minutes=10)),
 }
+# One statement, since there may be thousands of queues.
+THROUGHPUT = """
+    select q.name, array_agg(
+        array[date_part('epoch', h.at), h.enqueue_rate, h.completion_rate] order by h.at
+    )
+    from pgbaton.granted_queues() as q (name)
+    cross join pgbaton.queue_history(q.name) as h
+    group by q.name
+    having max(h.enqueue_rate + h.completion_rate) > 0
+"""
 
 
 async def job_rows(client: AsyncClient, job_ids: Sequence[int]) -> list[dict[str, Any]]:
@@ -76,6 +86,14 @@ async def overview(request: Request) -> Response:
     return answer(for_browser(found))
 
 
+async def throughput(request: Request) -> Response:
+    """GET /ui/throughput: the last hour's rates of each queue that had any, for the home page."""
+    state = state_of(request)
+    async with state.gateway.clients.pool_of(state.caller).connection() as connection:
+        cursor = await connection.execute(THROUGHPUT)
+        return answer({"queues": dict(await cursor.fetchall())})
+
+
 async def causes(request: Request) -> Response:
     """GET /ui/causes: the most frequent causes among the latest `limit` dead letters."""
     limit = number(request, "limit", 100_000, 1, 100_000)
@@ -88,5 +106,6 @@ async def causes(request: Request) -> Response:
 ROUTES = [
     Route("/ui/queues/{queue}/key", key),
     Route("/ui/queues/{queue}/overview", overview),
+    Route("/ui/throughput", throughput),
     Route("/ui/causes", causes),
 ]

@@ -1,5 +1,7 @@
 """key show, key busiest, dlq causes, queue history, and the filters that go with them."""
 
+import json
+
 from commands import fail_one
 
 
@@ -40,3 +42,18 @@ def test_history_and_workers_of_a_queue(run, client):
     assert "out of range" in run("queue", "history", "mail", "--period", "2 days").output
     assert [row["worker_id"] for row in run.json("worker", "list", "mail")] == ["mailer"]
     assert run.json("worker", "list", "orders") == []
+
+
+def test_doctor_notes_failing_attempts_without_changing_its_exit_code(run, client):
+    errors = ["bad address", "\x1b[2J[red]HTTP 503", "\x1b[2J[red]HTTP 503"]
+    ids = [client.enqueue_job("mail", error, max_attempts=5) for error in errors]
+    for job in client.claim_job_batch("w", ["mail"]):
+        client.fail_job(job.id, job.payload, job.lease_token)
+    done = run("doctor", "--strict", "--json")
+    assert "attempts are failing in queue mail: 3 jobs retrying; most common" in done.stderr
+    assert "[red]HTTP 503" in done.stderr
+    assert "\x1b" not in done.stderr
+    is_well = all(check["status"] == "ok" for check in json.loads(done.stdout))
+    assert done.exit_code == (0 if is_well else 3)
+    client.cancel_jobs(ids)
+    assert run("doctor").stderr == ""

@@ -268,3 +268,31 @@ def test_it_works_under_a_prefix_behind_a_proxy(browser, mounted, client, orders
         page.locator("#key").get_by_role("button", name="Retry").click()
         expect(page.locator("#said")).to_contain_text("will run once more")
         expect(row(page, "jobs", orders).first).to_be_visible()
+
+
+def test_home_shows_failing_attempts_and_their_most_common_error(page, client, queue):
+    ids = client.enqueue_batch(queue, ["rare", MARKUP, MARKUP])
+    for job in client.claim_job_batch("w", [queue]):
+        client.fail_job(job.id, job.payload, job.lease_token)
+    line = page.locator("#health li", has_text=queue)
+    expect(line).to_contain_text(f"3 jobs retrying · most common error: {MARKUP}")
+    line.get_by_role("link", name="Retrying jobs").click()
+    expect(page.locator("#jobs tbody tr")).to_have_count(3)
+    client.cancel_jobs(ids)
+    expect(line).to_have_count(0)
+
+
+def test_home_shows_throughput_from_before_the_gateway(page, gateway_dsn, queue):
+    with psycopg.connect(gateway_dsn) as conn:
+        for n in (10, 11, 12):
+            add_past_sample(
+                conn, queue, minutes_ago=n, enqueued=-600 * n, completed=-300 * n,
+                failed_attempts=0, backlog=0, dead_letters=0, timed_jobs=0, wait_seconds=0,
+                run_seconds=0,
+            )  # fmt: skip
+    page.reload()
+    line = row(page, "queues", queue)
+    expect(line.locator("path.in")).to_have_attribute("d", re.compile(r",2\.00L"))
+    line.get_by_role("link", name=queue).click()
+    expect(page.locator("#queue-counts li").first).to_have_text("0 ready")
+    expect(page.locator("#queue-counts li").nth(1)).to_have_text("0 scheduled")

@@ -14,6 +14,7 @@ from pgbaton.models import (
     LiveStat,
     PayloadPreview,
     QueueHistoryPoint,
+    RetryCause,
 )
 
 
@@ -83,6 +84,21 @@ class InsightCalls(Caller):
             FailureCause, "failure_causes", {}, queue=text(queue), max_jobs=integer(max_jobs)
         )
 
+    def retry_causes(self, queue: str | None = None) -> list[RetryCause]:
+        """Why attempts are failing: a sample of the jobs that are being retried, by cause.
+
+        Args:
+            queue (str): only this queue; default all.
+
+        Returns:
+            list[RetryCause]: the most frequent first.
+
+        Raises:
+            UnknownQueue: there is no such queue.
+            NotPermitted: the role may not monitor the queue.
+        """
+        return self._rows(RetryCause, "retry_causes", {}, queue=text(queue))
+
     def preview_payloads(self, job_ids: Iterable[int]) -> list[PayloadPreview]:
         """The first 200 characters of these jobs' payloads.
 
@@ -113,7 +129,7 @@ class InsightCalls(Caller):
         return self._rows(LiveStat, "estimate_live_stats", {}, queue=text(queue))
 
     def sample_queues(self) -> int:
-        """Records this minute's samples for `queue_history`, as the gateway does every minute.
+        """Records this minute's samples for `queue_history`, as `run_maintenance` does.
 
         Returns:
             int: how many queues were sampled; those that have this minute's sample are skipped.

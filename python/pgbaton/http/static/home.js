@@ -1,6 +1,6 @@
 // Home: what is wrong, then queues that do something; those that do nothing are folded.
 import { $, button, counted, duration, el, keepRows, many, manyCounted, note, now, number, queueLink, rate, setCount, setText, svg } from "./dom.js";
-import { isNarrowed, may } from "./gateway.js";
+import { askJson, isNarrowed, may } from "./gateway.js";
 import { pauseButton } from "./acts.js";
 import { withRelativeTimes } from "./explain.js";
 import { limitsButton, limitWords } from "./limits.js";
@@ -14,6 +14,7 @@ const DOING = ["pending", "scheduled", "waiting", "processing", "retrying", "dlq
 
 const ages = new Map(); // queue → [[second, age]]
 const counts = new Map(); // queue → [[second, enqueued, completed]]
+let sampled = new Map(); // queue → [[second, enqueue rate, completion rate]], from the database
 let earliest = Infinity;
 let latest = []; // the queues as they were last seen
 let limits = null; // queue → its limits, of those that have some; null: they cannot be seen
@@ -31,12 +32,22 @@ function remember(series, queue, point) {
 
 // What the gateway saw before this page was opened.
 export function showPast(past) {
+  loadSamples();
   for (const [series, seen] of [[ages, past.ages], [counts, past.counts]]) {
     for (const [queue, points] of Object.entries(seen)) {
       for (const point of points) remember(series, queue, point);
       earliest = Math.min(earliest, points[0][0]);
     }
   }
+}
+
+// What the database sampled, also before the gateway started.
+async function loadSamples() {
+  const found = await askJson("ui/throughput").catch(() => ({ queues: {} })); // the live data reports errors
+  sampled = new Map(Object.entries(found.queues));
+  for (const points of sampled.values()) earliest = Math.min(earliest, points[0][0]);
+  keepRows($("#queues table"), latest, (queue) => queue.queue, makeQueue, updateQueue);
+  fold(latest);
 }
 
 function rememberAll(picture) {
@@ -57,6 +68,13 @@ function rates(queue, column) {
     const before = points[n];
     return [point[0], Math.max(0, point[column] - before[column]) / (point[0] - before[0])];
   });
+}
+
+// The same, after the sampled rates from before the first of them.
+function allRates(queue, column) {
+  const own = rates(queue, column);
+  const earlier = (sampled.get(queue) ?? []).filter((point) => point[column] !== null && point[0] > now() / 1000 - WINDOW && point[0] < (own[0]?.[0] ?? Infinity));
+  return [...earlier.map((point) => [point[0], point[column]]), ...own];
 }
 
 // Charts ---------------------------------------------------------------------------------------
@@ -120,7 +138,7 @@ function updateQueue(row, queue) {
   const [rateCell, ageCell, actions] = [row.cells[7], row.cells[8], row.cells[9]];
   const into = rates(queue.queue, 1);
   const out = rates(queue.queue, 2);
-  draw($("svg", rateCell), [["in", into], ["out", out]]);
+  draw($("svg", rateCell), [["in", allRates(queue.queue, 1)], ["out", allRates(queue.queue, 2)]]);
   const [nowIn, nowOut] = [into.at(-1)?.[1] ?? null, out.at(-1)?.[1] ?? null];
   $("svg", rateCell).setAttribute("aria-label", `${rate(nowIn)} enqueued, ${rate(nowOut)} completed`);
   figures($(".figure", rateCell), [["in", rate(nowIn)], ["out", rate(nowOut)]]);
@@ -156,7 +174,7 @@ function byTrouble(one, other) {
 }
 
 function isIdle(queue) {
-  const isStill = [1, 2].every((column) => rates(queue.queue, column).every(([, value]) => value === 0));
+  const isStill = [1, 2].every((column) => allRates(queue.queue, column).every(([, value]) => value === 0));
   return isStill && !queue.is_paused && queue.recovered === 0 && DOING.every((name) => queue[name] === 0);
 }
 
@@ -193,10 +211,11 @@ function troubles(picture) {
   const checks = (picture.health.rows ?? []).map(remainder).filter(Boolean);
   if (picture.health.error) checks.push({ status: "warn", check_name: "health", detail: `The check failed: ${picture.health.error}` });
   const said = (check) => ({ isBad: check.status === "bad", weight: check.status === "bad" ? Infinity : 0, what: check.check_name, text: withRelativeTimes(check.detail), links: [] });
-  return [...checks.map(said), ...latest.map(troubleOf).filter(Boolean)].sort((one, other) => other.weight - one.weight);
+  const failing = new Map(picture.failing.map((found) => [found.queue, found]));
+  return [...checks.map(said), ...latest.map((queue) => troubleOf(queue, failing.get(queue.queue))).filter(Boolean)].sort((one, other) => other.weight - one.weight);
 }
 
-function troubleOf(queue) {
+function troubleOf(queue, failing) {
   const name = encodeURIComponent(queue.queue);
   const parts = [];
   const links = [];
@@ -210,6 +229,11 @@ function troubleOf(queue) {
   }
   const line = queue.pending + queue.scheduled + queue.waiting + queue.retrying + queue.recovered;
   if (queue.is_paused && line > 0) parts.push(`paused, and ${manyCounted(line, "job")} waiting`);
+  if (failing) {
+    parts.push(`attempts are failing, ${manyCounted(failing.jobs, "job")} retrying`);
+    if (failing.error) parts.push(`most common error: ${failing.error.replace(/^(.{200}).+/su, "$1…")}`);
+    links.push(["Retrying jobs", `?queue=${name}&state=retry,unknown_retry#jobs`]);
+  }
   if (parts.length === 0) return null;
   return {
     isBad: queue.blocked_keys > 0, weight: queue.blocked_keys * 1e6 + queue.dlq + 1,
@@ -230,7 +254,7 @@ function showTroubles(picture) {
   list.dataset.said = key;
   list.replaceChildren(...shown.map((trouble) => el(
     "li", { class: trouble.isBad ? "is-bad" : "" }, el("b", {}, trouble.what), trouble.text,
-    ...trouble.links.map(([word, href]) => el("a", { href, "aria-label": `${word} of ${trouble.what}` }, word)),
+    ...trouble.links.map(([word, href]) => el("a", { href, class: href.startsWith("?") ? "search" : "", "aria-label": `${word} of ${trouble.what}` }, word)),
   )));
   if (found.length > SHOWN) {
     const word = showsAll ? "Show fewer" : `${number(found.length - SHOWN)} more`;

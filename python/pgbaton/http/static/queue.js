@@ -14,7 +14,7 @@ const CHARTS = [
     { field: "enqueue_rate", label: "enqueued", color: "in" }, { field: "completion_rate", label: "completed", color: "out" },
   ] },
   { title: "Backlog", format: amount, isCount: true, series: [
-    { field: "backlog", label: "pending, waiting or retrying", color: "age" }, { field: "dead_letters", label: "failed", color: "bad" },
+    { field: "backlog", label: "ready, waiting or retrying", color: "age" }, { field: "dead_letters", label: "failed", color: "bad" },
   ] },
   { title: "Failures", format: perSecond, series: [{ field: "failure_rate", label: "failed attempts", color: "bad" }] },
   { title: "Latency", format: duration, series: [
@@ -34,7 +34,7 @@ let period = "hour";
 let loadedAt = -Infinity;
 let picture = null;
 
-const tileLabel = (states, part) => [part, groupName(states.split(",")[0])].filter(Boolean).join(" ");
+const tileLabel = (states, part) => part ?? groupName(states.split(",")[0]);
 
 export function openQueue(name) {
   queue = name;
@@ -74,7 +74,7 @@ export async function loadQueue() {
   try {
     const found = await askJson(`ui/queues/${encodeURIComponent(queue)}/overview?period=${period}`);
     if (!isLast()) return;
-    note($("#queue"), found.history.length < 2 ? "The charts fill as the gateway takes a sample every minute." : "");
+    note($("#queue"), found.history.length < 2 ? "The charts fill as maintenance takes a sample every minute." : "");
     $("#queue-body").hidden = false;
     showKeys(found.keys);
     showWorkers(found.workers);
