@@ -90,6 +90,7 @@ def run(sample: int | None, folder: Path) -> bool:
                 check_report(spark, folder, sum(expected.values())),
             ]
         )
+        client.sample_queues()  # no worker is left to do it
     # The socket of the embedded server needs no password.
     where = dsn if own_dsn() else Server().dsn(dbname=DATABASE)
     print_next_steps(printable_dsn(where), folder)

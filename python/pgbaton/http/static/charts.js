@@ -2,6 +2,7 @@
 import { clock, el, now, setText } from "./dom.js";
 
 const HEIGHT = 170;
+const MIN_STEPS = 10; // the time axis shrinks to a short history, but not below this
 const color = (name) => () => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`);
 const hourAndMinute = (seconds) => clock(seconds * 1000).slice(11, 16);
 
@@ -41,7 +42,9 @@ export function timeChart(where, { title, series, format, isCount = false }) {
 
   return async (points, period, step) => {
     data = columns(points, series, step);
-    range = [now() / 1000 - period, now() / 1000];
+    const end = now() / 1000;
+    const recorded = end - (data[0][0] ?? -Infinity) + step;
+    range = [end - Math.min(period, Math.max(MIN_STEPS * step, recorded)), end];
     showValues(null);
     const summary = series.map((one, n) => {
       const known = data[n + 1].filter((value) => value !== null);

@@ -70,11 +70,14 @@ function rates(queue, column) {
   });
 }
 
-// The same, after the sampled rates from before the first of them.
+// The same, preceded by the sampled rates. Each of those holds from the sample before it.
 function allRates(queue, column) {
   const own = rates(queue, column);
-  const earlier = (sampled.get(queue) ?? []).filter((point) => point[column] !== null && point[0] > now() / 1000 - WINDOW && point[0] < (own[0]?.[0] ?? Infinity));
-  return [...earlier.map((point) => [point[0], point[column]]), ...own];
+  const [from, to] = [now() / 1000 - WINDOW, own[0]?.[0] ?? Infinity];
+  const earlier = (sampled.get(queue) ?? []).flatMap((point, n, points) => (
+    [points[n - 1] ?? point, point].map(([at]) => [at, point[column]])
+  ));
+  return [...earlier.filter(([at, value]) => value !== null && at > from && at < to), ...own];
 }
 
 // Charts ---------------------------------------------------------------------------------------
