@@ -55,5 +55,5 @@ def test_doctor_notes_failing_attempts_without_changing_its_exit_code(run, clien
     assert "\x1b" not in done.stderr
     is_well = all(check["status"] == "ok" for check in json.loads(done.stdout))
     assert done.exit_code == (0 if is_well else 3)
-    client.cancel_jobs(ids)
+    client.cancel_jobs(job_ids=ids)
     assert run("doctor").stderr == ""

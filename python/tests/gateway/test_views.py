@@ -278,7 +278,7 @@ def test_home_shows_failing_attempts_and_their_most_common_error(page, client, q
     expect(line).to_contain_text(f"3 jobs retrying · most common error: {MARKUP}")
     line.get_by_role("link", name="Retrying jobs").click()
     expect(page.locator("#jobs tbody tr")).to_have_count(3)
-    client.cancel_jobs(ids)
+    client.cancel_jobs(job_ids=ids)
     expect(line).to_have_count(0)
 
 
