@@ -115,8 +115,8 @@ OLDER_WARNINGS := -W ignore::DeprecationWarning -W ignore::ResourceWarning
 # Runs the short suite and the tests of $(2) with PySpark $(1) ahead of the installed one.
 on_pyspark = PYTHONPATH=$(CURDIR)/$(VENV)/pyspark-$(1) $(PYTEST) python/tests/spark/test_versions.py $(2) \
 	$(OLDER_WARNINGS) --junitxml=build/junit-spark-$(1).xml
-EXECUTOR_KILLS := python/tests/spark/test_exactly_once.py python/tests/spark/test_round_trip.py \
-	-k "test_versions or test_round_trip or executor_killed"
+EXECUTOR_KILLS := python/tests/spark/test_exactly_once.py python/tests/spark/test_row_types.py \
+	-k "test_versions or test_row_types or executor_killed"
 
 test-spark-oldest: $(VENV)/.dev $(VENV)/.demo $(VENV)/pyspark-$(firstword $(OLDER_PYSPARKS)) ## the short Spark suite on PySpark 3.5
 	@$(call timed,test-spark-oldest,$(call on_pyspark,$(firstword $(OLDER_PYSPARKS))))
