@@ -23,6 +23,7 @@ CLAIMED = {
 }
 WAITING = {
     "cancel_jobs": "select pgbaton.cancel_jobs(job_ids => %(ids)s)",
+    "job_statuses": "select pgbaton.job_statuses(%(ids)s)",
     "list_blocked_keys": "select pgbaton.list_blocked_keys(%(ids)s)",
     "report_leftovers": (
         "select pgbaton.report_leftovers('w', 'f', %(ids)s, array_fill('no'::text, array[%(jobs)s]), 'k')"  # noqa: E501

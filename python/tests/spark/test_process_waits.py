@@ -73,11 +73,14 @@ def test_errors_are_counted_once_and_do_not_flood_the_log(client, start, caplog,
     assert "counted, but not logged" in caplog.text
 
 
-def test_a_later_step_of_a_workflow_leaves_the_slots_to_an_earlier_one(spark, client, start):
+def test_a_later_step_of_a_workflow_leaves_the_slots_to_an_earlier_one(
+    spark, client, start, tmp_path
+):
     client.create_queue("reports")
     client.enqueue_job("reports", after=[client.enqueue_job("q", singleton_key="a")])
-    reports = start("reports", lambda job: None)
-    until(client.list_workers, reports)
+    reports = start("reports", lambda job: None, lifespan=lambda: (tmp_path / "open").open("w"))
+    until((tmp_path / "open").exists, reports)
+    until(lambda: not active_jobs(spark), reports)
     assert start("q", lambda job: None).result().completed == 1
     assert reports.result().completed == 1
 

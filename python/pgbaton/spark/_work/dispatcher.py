@@ -69,6 +69,7 @@ class Dispatcher:
             with ExitStack() as stack:
                 for database in self.databases:
                     stack.enter_context(database.registered(self.deadline))
+                self.pool.start()
                 self._dispatch()
             self._await_tasks()
         finally:

@@ -24,6 +24,8 @@ class Plan:
     """Those of queue_capacity."""
     stop_seconds: float
     """How long a worker may need to stop."""
+    is_first: bool = True
+    """The first task starts a worker even if no job is due, so that a wrong set-up shows early."""
 
     def task_id(self, number: int) -> str:
         """A task registers under this name before it starts a worker."""

@@ -116,10 +116,11 @@ class Supervisor:
         started, task_id = time.monotonic(), self._plan.task_id(self._number)
         if started < self._next_start:
             return
+        is_needed = self._isolated_jobs > 0 or (self._plan.is_first and not self._worker_id)
         starts = (
             self.process is None
             and all(crash.is_reported for crash in self._crashes)
-            and (self._isolated_jobs > 0 or self._plan.is_work_due(self._client, task_id))
+            and (is_needed or self._plan.is_work_due(self._client, task_id))
         )
         if starts:  # first: a driver that stops cancels the tasks that have not registered
             self._client.worker_heartbeat(task_id, 0)

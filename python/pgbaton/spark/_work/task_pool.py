@@ -7,6 +7,7 @@ import threading
 import uuid
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from itertools import count
 from queue import Empty, SimpleQueue
@@ -44,6 +45,7 @@ class TaskPool:
         """Submits a task with the lowest free number."""
         number = next(n for n in count() if n not in self.active)
         work = partial(run_task, self._plan, [Pickled.of(dsn) for dsn in self._dsns], number)
+        self._plan = replace(self._plan, is_first=False)
         frame = self._spark.range(0, 1, 1, 1).mapInArrow(work, "report string")
         self.active[number] = tag = f"pgbaton-{uuid.uuid4()}"
         inherit = self._inheritance(tag)
