@@ -83,8 +83,6 @@ begin
             set next_run_at = least(s.next_run_at, pgbaton._cron_next(s.cron, s.time_zone, at)),
                 last_run_at = least(s.last_run_at, at)
             where s.name = subject;
-        -- Monitoring:
-        when 'samples' then perform pgbaton._sample_queues(null);
         -- Cleanup:
         when 'retention' then return pgbaton._expire_jobs(at);
         when 'orphans' then return pgbaton._delete_orphans(at);
@@ -159,6 +157,11 @@ begin
                 ));
             end if;
             delete from pgbaton.worker as w where w.worker_id = any (v_rows) and w.heartbeat_at < at - interval '1 day';
+        when 'samples' then
+            if subject is null then
+                return jsonb_build_object('rows', pgbaton._queues_to_sample(null, at)::text[]);
+            end if;
+            perform pgbaton._sample_queues(v_rows::integer[]);
         when 'lease losses' then
             if subject is null then
                 return jsonb_build_object('rows', pgbaton._lease_losses_to_merge());

@@ -11,8 +11,7 @@ set jit = off
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();
-    v_start constant timestamptz := date_bin('1 minute', v_now, 'epoch');
-    v_minute constant integer := (extract(epoch from v_start)::bigint / 60) % 1440;
+    v_minute constant integer := floor(extract(epoch from v_now) / 60) % 1440;
     v_max_rows constant integer := pgbaton._row_limit_in_time(10000);
     v_max_live constant integer := v_max_rows / 2;
     v_last_job_id bigint;
@@ -24,14 +23,7 @@ begin
     then
         return 0;
     end if;
-    v_due := array(
-        select q.id from pgbaton.queue as q
-        where (queue_ids is null or q.id = any (queue_ids)) and not exists (
-            select from pgbaton.queue_sample as s
-            where s.queue_id = q.id and s.minute = v_minute and date_bin('1 minute', s.sampled_at, 'epoch') = v_start
-            offset 0
-        )
-    );
+    v_due := pgbaton._queues_to_sample(queue_ids, v_now);
     if v_due = '{}' then
         return 0;
     end if;

@@ -43,7 +43,9 @@ def test_a_state_has_one_name(page, gateway, client, orders):
     page.goto(f"{gateway.url}/#queue/{orders}")
     for name in names.values():
         for place in ("#queues thead", "#tabs", "#queue-counts", "#search-state"):
-            expect(page.locator(place)).to_contain_text(name, ignore_case=True)
+            is_split = name == "pending" and place in ("#queues thead", "#queue-counts")
+            for label in ("ready", "scheduled") if is_split else (name,):
+                expect(page.locator(place)).to_contain_text(label, ignore_case=True)
 
 
 @pytest.mark.parametrize(
