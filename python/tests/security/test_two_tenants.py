@@ -178,6 +178,7 @@ def values_at(victim: Tenant, offset: dict[str, Any]) -> dict[str, list[Any]]:
         "attempts": [[victim.attempt]],
         "expected": [1],
         "since": ["-infinity"],
+        "until timestamp with time zone": ["infinity"],
         "priority": [100],
         "key": [["path"], [victim.its("path")]],
         "prefix": [[], ["path"], [victim.its("path")]],

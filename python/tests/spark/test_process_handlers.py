@@ -3,7 +3,9 @@
 import asyncio
 import os
 import pickle
+import resource
 import sys
+import threading
 import time
 from datetime import timedelta
 from decimal import Decimal
@@ -11,6 +13,7 @@ from importlib import import_module
 from types import ModuleType
 
 import pytest
+from psycopg.conninfo import make_conninfo
 from pyspark import AccumulatorParam, SparkFiles, TaskContext
 from pyspark.errors import PythonException
 
@@ -205,3 +208,38 @@ def test_a_worker_that_cannot_start_is_replaced(spark, dsn, client, tmp_path, ca
     client.enqueue_job("q")
     assert process(spark, dsn, "q", lambda job: None, lifespan=connect).completed == 1
     assert "pass fewer tasks" in caplog.text
+
+
+@pytest.mark.proof
+def test_threads_leave_room_under_a_memory_limit(spark, dsn, conn, client):
+    def connect():
+        yield threading.Barrier(20), threading.Lock()
+
+    def allocate(job):
+        all_threads, lock = job.state
+        all_threads.wait()
+        with lock:
+            bytes(300 * 2**20)
+        return resource.getrlimit(resource.RLIMIT_AS)[0]
+
+    client.enqueue_batch("q", list(range(20)))
+    # This property is how the scheduler passes spark.executor.pyspark.memory to tasks.
+    spark.sparkContext.setLocalProperty("resource.pyspark.memory", "2048")
+    try:
+        done = process(spark, dsn, "q", allocate, tasks=1, capacity=20, lifespan=connect)
+    finally:
+        spark.sparkContext.setLocalProperty("resource.pyspark.memory", None)
+    assert done.errors == []
+    assert 0 < results(conn)[0] <= 2**31
+
+
+@pytest.mark.proof
+def test_a_role_with_connections_for_only_one_task(spark, dsn, conn, client):
+    role = f"tap_{conn.info.dbname}"
+    conn.execute(f"create role {role} login password 'p' connection limit 4 in role pgbaton_worker")
+    client.enqueue_batch("q", list(range(300)))
+    try:
+        limited = make_conninfo(dsn, user=role, password="p")  # noqa: S106
+        assert process(spark, limited, "q", lambda job: time.sleep(0.05), tasks=2).completed == 300
+    finally:
+        conn.execute(f"drop role {role}")

@@ -4,12 +4,13 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
+from types import SimpleNamespace
 
 import pytest
 from drivers import Work, until
 from pyspark.errors import StreamingQueryException
 
-from pgbaton import Client, Fail
+from pgbaton import Client, Fail, FailedAttempts
 from pgbaton.spark import _progress, process
 from pgbaton.spark._work import failures, reasons
 
@@ -71,6 +72,19 @@ def test_errors_are_counted_once_and_do_not_flood_the_log(client, start, caplog,
     assert [error.attempts for error in done.errors] == [1] * 6
     assert len([message for message in caplog.messages if "KeyError" in message]) == 3
     assert "counted, but not logged" in caplog.text
+
+
+def test_a_long_call_counts_each_attempt_once_although_it_commits_late(monkeypatch):
+    def failed_attempts(start, end):
+        committed = [at for at in range(now - 10) if start <= at < (end or now)]
+        return [("q", FailedAttempts("down", 1, 1, at, "down", None)) for at in committed]
+
+    now = 0
+    monkeypatch.setattr(failures, "time", SimpleNamespace(monotonic=lambda: now))
+    counted = failures.Failures([SimpleNamespace(failed_attempts=failed_attempts)])
+    for now in range(20, 300, 7):
+        counted.refresh()
+        assert counted.retries == counted.causes[0].attempts == now - 10
 
 
 def test_a_later_step_of_a_workflow_leaves_the_slots_to_an_earlier_one(

@@ -5,6 +5,7 @@ The Spark task passes them on unopened, so their modules are imported only where
 
 from __future__ import annotations
 
+import dataclasses
 import io
 import pickle
 import sys
@@ -24,6 +25,11 @@ from pgbaton.spark._jdbc import is_connect
 from pgbaton.tasks import Task, can_be_found, copy_of, find
 
 LARGE_BYTES = 2**20
+# Dataclasses compare these by identity, but cloudpickle copies them: all of them on Spark 3.5.
+SENTINELS = {
+    id(getattr(dataclasses, name)): name
+    for name in ("MISSING", "_FIELD", "_FIELD_CLASSVAR", "_FIELD_INITVAR")
+}
 Broadcast: Any = getattr(pyspark, "Broadcast", ())  # pyspark-client has none
 
 
@@ -85,6 +91,8 @@ class _Pickler(cloudpickle.CloudPickler):
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, Task):
             return _reduce_task(value)
+        if id(value) in SENTINELS:
+            return getattr, (dataclasses, SENTINELS[id(value)])
         if isinstance(value, Accumulator):
             self.accumulators[value.aid] = value
         elif isinstance(value, Broadcast):
