@@ -104,7 +104,7 @@ def job_rows(df: DataFrame, wanted: Wanted) -> JobRows:
         if wanted.order_by is not None:
             raise ValueError("order_by needs a key: only jobs of one key have an order")
         return JobRows(df.select(*computed).withColumn(ROW, position), list(columns), [F.col(ROW)])
-    order = [F.col(PREFIX + "singleton_key").cast("binary")]  # whatever the collation
+    order = [F.col(PREFIX + "singleton_key")]
     for number, column in enumerate(_order(df, wanted.order_by)):
         value, is_ascending, has_nulls_first = split_sort_order(column)
         name = f"{PREFIX}order_{number}"
@@ -137,7 +137,8 @@ def _columns(df: DataFrame, wanted: Wanted) -> dict[str, Column]:
         columns["dedup_id"] = _dedup_id(_texts(df, wanted, "dedup"))
     columns |= _waits(df, wanted.after, wanted.on_failed)
     if wanted.key is not None:
-        columns["singleton_key"] = _joined(_texts(df, wanted, "key"))
+        # Drops any collation once, instead of in each comparison of the sort.
+        columns["singleton_key"] = _joined(_texts(df, wanted, "key")).cast("binary").cast("string")
     return columns
 
 

@@ -6,6 +6,7 @@ from pyspark.sql import functions as F
 from sampling import seeded
 
 from pgbaton.spark import enqueue
+from pgbaton.spark._rows import Wanted, job_rows
 from pgbaton.spark._write import packing
 
 ROWS = 300
@@ -55,6 +56,12 @@ def test_each_row_once_and_in_order(defaults, dsn, drain, method, case, monkeypa
     worked = [(key, payload["step"]) for key, payload, _ in drain("orders")]
     assert sorted(step for _, step in worked) == list(range(ROWS))
     assert sorted(worked, key=lambda job: job[0]) == sorted(worked)
+
+
+def test_keys_sort_by_their_bytes_whatever_the_collation(spark):
+    df = spark.range(0, 4, 1, 1).selectExpr("id", "collate(chr(97 - id % 2 * 32), 'UTF8_LCASE') k")
+    rows = packing.numbered(job_rows(df, Wanted(key="k", order_by="id")), 1).sort("row")
+    assert [row["singleton_key"] for row in rows.collect()] == ["A", "A", "a", "a"]
 
 
 def test_the_dataframe_is_computed_once(spark, dsn, queues, method):
