@@ -214,7 +214,7 @@ function troubles(picture) {
   const checks = (picture.health.rows ?? []).map(remainder).filter(Boolean);
   if (picture.health.error) checks.push({ status: "warn", check_name: "health", detail: `The check failed: ${picture.health.error}` });
   const said = (check) => ({ isBad: check.status === "bad", weight: check.status === "bad" ? Infinity : 0, what: check.check_name, text: withRelativeTimes(check.detail), links: [] });
-  const failing = new Map(picture.failing.map((found) => [found.queue, found]));
+  const failing = new Map(picture.failing?.map((found) => [found.queue, found]));
   return [...checks.map(said), ...latest.map((queue) => troubleOf(queue, failing.get(queue.queue))).filter(Boolean)].sort((one, other) => other.weight - one.weight);
 }
 
