@@ -1,30 +1,24 @@
 -- Among the _max_id_lag ids beyond start, the jobs that sort no later than sort_key. Blocks whose _block_sort_key is
--- later are skipped. It searches further if is_wide, and among the jobs of earlier versions, which did not bound the
--- lag of ids.
-create or replace function pgbaton._jobs_sorted_up_to(
-    sort_key bigint[], start bigint, direction integer, is_wide boolean
-)
+-- later are skipped. Earlier versions did not bound the lag of ids, so it searches further among their jobs.
+create or replace function pgbaton._jobs_up_to_sort_key(sort_key bigint[], start bigint, direction integer)
 returns bigint[]
 language plpgsql stable
 as $$
 declare
     v_early_id constant bigint := coalesce(pg_sequence_last_value('pgbaton.early_job_id_seq'), 0);
-    v_wide_lag constant bigint := 250000;
+    v_early_lag constant bigint := 250000;
     v_lag constant bigint := greatest(pgbaton._max_id_lag(), case
-        when is_wide then v_wide_lag
         when start > v_early_id then 0
-        when direction = 1 then least(v_wide_lag, v_early_id - start)
-        else v_wide_lag
+        when direction = 1 then least(v_early_lag, v_early_id - start)
+        else v_early_lag
     end);
-    v_first bigint := case
+    v_first constant bigint := case
         when direction = 1 then least(start, 9223372036854775806) + 1 else greatest(start, v_lag + 1) - v_lag
     end;
-    v_last bigint := case
+    v_last constant bigint := case
         when direction = 1 then least(start, 9223372036854775807 - v_lag) + v_lag else start - 1
     end;
 begin
-    v_first := (select k.id from pgbaton.job as k where k.id between v_first and v_last order by k.id limit 1);
-    v_last := (select k.id from pgbaton.job as k where k.id between v_first and v_last order by k.id desc limit 1);
     return array(
         select j.id
         from (
