@@ -71,7 +71,7 @@ _NAMES_OF_TYPES = {
 TYPES = {name: kind for kind, names in _NAMES_OF_TYPES.items() for name in names.split()}
 """The cast for each argument name, which has one type in all functions. The default is text."""
 
-TYPES_IN = {("enqueue_job", "after"): "bigint[]"}
+TYPES_IN = {("enqueue_job", "after"): "bigint[]", ("failed_attempts", "until"): "timestamptz"}
 """Exceptions to TYPES, by function and argument."""
 
 RESULTS: dict[str, Any] = {
