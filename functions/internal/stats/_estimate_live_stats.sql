@@ -24,11 +24,11 @@ begin
     select
         l.queue, l.policy, l.is_paused,
         greatest(l.pending, case when l.pending = cap then e.pending::bigint end),
-        greatest(l.scheduled, case when l.scheduled = cap then e.scheduled::bigint end),
+        greatest(l.scheduled, case when sum(t.jobs) over () >= cap then e.scheduled::bigint end),
         greatest(l.waiting, case when l.waiting = cap then e.waiting::bigint end),
         l.processing,
-        greatest(l.retrying, case when l.retrying = cap then e.retrying::bigint end),
-        greatest(l.recovered, case when l.recovered = cap then e.recovered::bigint end),
+        greatest(l.retrying, case when sum(t.jobs) over () >= cap then e.retrying::bigint end),
+        greatest(l.recovered, case when sum(t.jobs) over () >= cap then e.recovered::bigint end),
         greatest(l.dlq, case when l.dlq = cap then e.dlq::bigint end),
         l.oldest_ready_age,
         greatest(l.blocked_keys, case when l.blocked_keys = cap then e.blocked_keys::bigint end),
@@ -39,6 +39,8 @@ begin
         array(select n.queue_id from estimated as n where n.waiting >= 4 * cap and n.waiting_spans >= 2000)
     ) as l
     inner join pgbaton.queue as q on q.name = l.queue
+    -- All queues share the cap on jobs that wait for a time.
+    cross join lateral (select l.scheduled + l.retrying + l.recovered as jobs) as t
     left join estimated as e on e.queue_id = q.id
     order by l.queue;
 end;
