@@ -3,7 +3,8 @@
 When a list fails again, the handler is called once more with one of its jobs: the trial. If that
 succeeds, the receiver works and the list holds a culprit, so the server divides the others into
 cohorts. If it fails too, the list stays whole. Nothing is remembered between attempts, so it does
-not matter which worker gets the next one.
+not matter which worker gets the next one. Under a rate limit no job may start twice, so the job of
+the trial is left out of the list's call.
 """
 
 from __future__ import annotations
