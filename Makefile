@@ -68,7 +68,7 @@ fmt: $(VENV)/.dev ## format Python and the SQL outside function bodies
 sync: $(VENV)/.dev ## write the client without async from the one with it
 	$(PY) python/make_sync.py
 
-# .ci/integration.txt assigns the tiers.
+# The mark `slow` moves a test from the fast tier to the integration tier.
 run_tier = $(MAKE) --no-print-directory --keep-going tier-sql tier-python TIER_FLAGS="--tier=$(1) $(2)" TIER=$(1)
 
 test: tools $(VENV)/.dev ## run the fast tests, which use every public function, command and route
@@ -85,7 +85,7 @@ tier-python:
 		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-$(TIER).xml)
 
 test-behaviour: tools $(VENV)/.dev build/node ## run an earlier commit's tests and examples against this code
-	@$(call timed,test-behaviour,$(PY) python/tests/behaviour.py -n $(TEST_PROCESSES) $(BEHAVIOUR_FLAGS) $(TEST_FLAGS))
+	@$(call timed,test-behaviour,$(PY) python/tests/helpers/behaviour.py -n $(TEST_PROCESSES) $(BEHAVIOUR_FLAGS) $(TEST_FLAGS))
 
 test-sql: $(VENV)/.dev build ## run the pgTAP files on the newest PostgreSQL here, and a sample on the others
 	@$(call timed,test-sql,$(PY) pgtap/run.py $(SAMPLE) $(TEST_FLAGS))
@@ -148,17 +148,17 @@ db: $(VENV)/.embedded ## start the embedded database with this build in it, prin
 	@$(VENV)/bin/pgbaton db start
 
 bench: $(VENV)/.bench ## measure, one JSON line per workload
-	$(PY) bench/run.py
+	$(PY) -m bench.run
 
 bench-peers: $(VENV)/.bench build/peers ## measure beside other queues, print tables (an hour or more)
-	$(PY) bench/peers.py $(BENCH_ARGS)
+	$(PY) -m bench.peers.compare $(BENCH_ARGS)
 
 bench-workers: $(VENV)/.bench build/peers ## measure real workers beside those of other queues, print tables
-	$(PY) bench/worker_peers.py $(BENCH_ARGS)
+	$(PY) -m bench.real_workers.compare $(BENCH_ARGS)
 
 bench-spark: $(VENV)/.demo ## measure Spark's writes, reads and processing beside their baselines, print tables
-	$(PY) bench/spark.py
-	$(PY) bench/spark_process.py
+	$(PY) -m bench.spark.write_and_read
+	$(PY) -m bench.spark.process
 
 docs: $(VENV)/.docs ## write the generated pages of docs/, build the site in build/site
 	$(PY) python/docs/reference.py

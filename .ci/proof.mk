@@ -1,4 +1,4 @@
-# `make proof` and its parts. Each part can run alone and leaves its figures in build/proof.
+# `make proof` and its parts. Each part can run alone.
 
 PROOF_PARTS := proof-sql proof-majors proof-pairs-snapshots proof-pairs-waits proof-races proof-pitfalls \
 	proof-flat proof-histories proof-workers proof-rest proof-coverage
@@ -14,14 +14,14 @@ in_tests = $(addprefix python/tests/,$(1))
 without = $(addprefix --ignore=python/tests/,$(1))
 
 PAIRS := $(patsubst python/tests/%,%,$(wildcard python/tests/matrices/test_all_pairs_*.py))
-FLAT := pitfalls/test_flat.py
-RACES := matrices races
-PITFALLS := pitfalls plans
+FLAT := plans/test_cost_under_old_snapshot.py
+RACES := matrices queue
+PLANS := plans
 HISTORIES := faults history properties
 WORKERS := worker_matrix
 
 proof: ## run all parts below and sum them up (takes hours)
-	@rm -rf build/proof
+	@rm -rf build/junit build/junit-*.xml build/behaviour
 	@$(call timed,proof,$(MAKE) --no-print-directory --keep-going $(PROOF_PARTS) proof-summary)
 
 proof-sql: profiler ## every pgTAP file, unsampled, on each installed PostgreSQL
@@ -40,8 +40,8 @@ proof-pairs-waits: $(PROOF_NEEDS) ## all pairs of writing calls, the second befo
 proof-races: $(PROOF_NEEDS) ## races and the other matrices
 	@$(call proof_pytest,$(call in_tests,$(RACES)) $(call without,$(PAIRS)))
 
-proof-pitfalls: $(PROOF_NEEDS) ## pitfalls, and plans on large tables
-	@$(call proof_pytest,$(call in_tests,$(PITFALLS)) $(call without,$(FLAT)))
+proof-pitfalls: $(PROOF_NEEDS) ## plans on large tables
+	@$(call proof_pytest,$(call in_tests,$(PLANS)) $(call without,$(FLAT)))
 
 # Each case has its own database, so the cases of this one file can be distributed.
 proof-flat: $(PROOF_NEEDS) ## the cost of calls under an old snapshot
@@ -58,14 +58,13 @@ proof-workers: $(PROOF_NEEDS) ## every mode of the worker against stalls, outage
 	@$(call proof_pytest,$(call in_tests,$(WORKERS)))
 
 proof-rest: $(PROOF_NEEDS) ## every other pytest case, except Spark's
-	@$(call proof_pytest,python/tests $(call without,$(RACES) $(PITFALLS) $(HISTORIES) $(WORKERS) spark))
+	@$(call proof_pytest,python/tests $(call without,$(RACES) $(PLANS) $(HISTORIES) $(WORKERS) spark))
 
 proof-coverage: coverage ## statement coverage
 
-proof-summary: $(VENV)/.dev ## add up the figures of the parts; fails if one is missing
-	@$(PY) python/tests/proof.py
+proof-summary: $(VENV)/.dev ## count the passed and failed tests of the parts that ran
+	@$(PY) .ci/total.py
 
 # All pytest parts in one run.
 prove: $(PROOF_NEEDS)
-	rm -rf build/proof
 	@$(call proof_pytest,--ignore=python/tests/spark)

@@ -100,8 +100,8 @@ lock: $(PY) ## refresh the locked Python and npm versions; UPGRADE= keeps those 
 		--package-lock-only --omit-lockfile-registry-resolved $(NPM_OPTIONS) >/dev/null) || exit 1; done
 
 # The tests that use each dependency most.
-LOWEST_TESTS ?= test_client.py test_async_client.py cli/test_commands.py cli/test_metrics.py cli/test_top.py \
-	gateway/test_events.py gateway/test_streams.py gateway/test_bad_requests.py gateway/test_arrival.py \
+LOWEST_TESTS ?= client/test_client.py client/test_async_client.py cli/test_commands.py cli/test_metrics.py cli/test_top.py \
+	gateway/test_events.py gateway/test_streams.py gateway/test_bad_requests.py gateway/test_slow_clients.py \
 	gateway/test_access.py worker/test_codecs.py worker/test_listener.py worker/test_tasks_docs.py \
 	worker/test_tracing.py apps/test_django_tasks.py spark/test_demo.py
 LOWEST_TOOLS := attrs httpx hypothesis playwright promql-parser psutil pydantic pytest \
@@ -118,7 +118,7 @@ test-lowest: tools $(VENV)/.dev ## run a focused set of tests with the lowest ve
 PYTHONS ?= 3.11 3.12 3.13 3.14
 CONDA ?= $(firstword $(foreach name,micromamba mamba conda,$(shell command -v $(name))))
 # The tests that depend most on the interpreter. From 3.12 on they run with Django 6.
-PYTHONS_TESTS ?= test_async_client.py test_dsn.py test_portability.py text/test_log_text.py cli/test_files.py \
+PYTHONS_TESTS ?= client/test_async_client.py client/test_dsn.py install/test_portability.py worker/test_log_text.py cli/test_files.py \
 	worker/test_handlers.py worker/test_tasks.py worker/test_round_trip.py worker/test_tracing.py \
 	apps/test_django_tasks.py apps/test_django_worker.py apps/test_django_contract.py
 PYTHONS_TOOLS := attrs click hypothesis opentelemetry-sdk psutil pydantic pytest pytest-timeout sqlalchemy

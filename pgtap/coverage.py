@@ -31,11 +31,10 @@ import run
 
 from pgbaton import embedded
 
-sys.path.append(str(run.ROOT / "python" / "tests"))
+sys.path.append(str(run.ROOT / "python" / "tests" / "helpers"))
 import profiled
 
 REASONS = run.PGTAP / "uncovered.txt"
-FIGURES = run.ROOT / "build" / "proof" / "coverage.json"
 WANTED = 95.0
 # As psql prints it, and counted from zero for the next file.
 STATEMENTS = f"""
@@ -44,13 +43,11 @@ from ({profiled.STATEMENTS}) as r;
 {profiled.RESET} \\g /dev/null
 """  # noqa: S608
 # Tests with several sessions, and with roles and clocks that no pgTAP file has.
-SEVERAL_SESSIONS = (
-    "python/tests/races",
-    "python/tests/security",
-    "python/tests/test_list_order.py",
-)
+SEVERAL_SESSIONS = ("python/tests/queue", "python/tests/security")
 # It counts blocks, and the profiler reads some.
-LEFT_OUT = "python/tests/races/test_sleeper_cost.py::test_what_fifty_sleepers_cost"
+LEFT_OUT = (
+    "python/tests/queue/notifications/test_notification_cost.py::test_what_fifty_sleepers_cost"
+)
 
 
 @dataclass(frozen=True, order=True)
@@ -145,13 +142,6 @@ def report(counts: Counts) -> float:
     return counts.percent()
 
 
-def note_figures(counts: Counts) -> None:
-    """For the summary of `make proof`."""
-    FIGURES.parent.mkdir(parents=True, exist_ok=True)
-    figures = {"statements": len(counts.runs), "statements_covered": counts.covered()}
-    FIGURES.write_text(json.dumps(figures) + "\n")
-
-
 def judge(
     uncovered: list[Statement], not_in_pgtap: list[Statement], reasons: dict[tuple[str, str], str]
 ) -> list[str]:
@@ -190,7 +180,6 @@ def main() -> int:
     not_in_pgtap = counts.uncovered()
     count_several_sessions(bindir, asked.jobs, counts)
     print(f"{counts.percent():6.1f} %  {counts} with the tests of several sessions")
-    note_figures(counts)
     problems = judge(counts.uncovered(), not_in_pgtap, read_reasons(REASONS))
     if any(result.count("failed") for result in results):
         problems.append("a test failed")

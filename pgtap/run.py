@@ -38,9 +38,8 @@ from urllib.parse import urlsplit, urlunsplit
 PGTAP = Path(__file__).resolve().parent
 ROOT = PGTAP.parent
 sys.path.insert(0, str(ROOT / "python"))
-sys.path.append(str(ROOT / "python" / "tests"))
+sys.path.append(str(ROOT / "python" / "tests" / "helpers"))
 
-import path_list  # noqa: E402
 import public_api  # noqa: E402
 
 from pgbaton import _assemble, embedded  # noqa: E402
@@ -53,7 +52,7 @@ SEED = int(os.environ.get("PGBATON_SEED") or 1)
 SAMPLED_SHARE = 0.15
 # These files run on every server that has the extension, and on no other.
 NEEDED_EXTENSIONS = {PGTAP / "lint.pg": "plpgsql_check"}
-INTEGRATION = ROOT / ".ci" / "integration.txt"
+SLOW = "-- mark: slow"
 # A backend reports its calls when it exits, which may be after psql has.
 CALLED_FUNCTIONS = """
     select pg_terminate_backend(pid, 10000) from pg_stat_activity
@@ -409,7 +408,7 @@ def parse_args(argv: list[str] | None) -> Options:
         help="sample large matrices, and the files for all servers but the last (PGBATON_SEED)",
     )
     parser.add_argument("--no-skips", action="store_true", help="fail if a test cannot run here")
-    parser.add_argument("--tier", choices=("fast", "integration"), help="see .ci/integration.txt")
+    parser.add_argument("--tier", choices=("fast", "integration"), help=f"without or with {SLOW}")
     parser.add_argument(
         "--check-usage", action="store_true", help="fail if a public function was never called"
     )
@@ -442,11 +441,10 @@ def files_for(target: Target, files: list[Path], share: float) -> list[Path]:
 
 
 def files_of_tier(files: list[Path], tier: str | None, is_newest: bool) -> list[Path]:
-    """The fast tier is the unlisted files on the newest server; the other tier is all the rest."""
+    """The fast tier is the unmarked files on the newest server; the other tier is all the rest."""
     if tier is None:
         return files
-    listed = path_list.read(INTEGRATION)
-    fast = {f for f in files if is_newest and not path_list.matches(listed, display_name(f))}
+    fast = {f for f in files if is_newest and SLOW not in f.read_text("utf-8").splitlines()}
     return [file for file in files if (file in fast) == (tier == "fast")]
 
 

@@ -1,4 +1,4 @@
-"""The queues that bench/worker_peers.py compares, each drained by its own worker."""
+"""The queues that bench/real_workers/compare.py compares, each drained by its own worker."""
 
 from importlib import import_module
 

@@ -21,8 +21,7 @@ from pgbaton.install import install
 
 ROOT = Path(__file__).resolve().parents[2]
 IMAGES = ROOT / "docs" / "images"
-sys.path.insert(0, str(ROOT / "python" / "tests" / "gateway"))
-sys.path.insert(0, str(ROOT / "python" / "tests"))
+sys.path.insert(0, str(ROOT / "python" / "tests" / "helpers"))
 SECONDS = 30
 WORKER = "shop-1/4711"
 EVENTS = ["created", "reserved", "invoiced", "charged", "packed", "shipped", "delivered"]

@@ -44,10 +44,6 @@ def pytest_collection() -> Generator[None, object, object]:
         gc.enable()
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "slow: run by make test-integration, not by make test")
-
-
 def pytest_itemcollected(item: pytest.Function) -> None:
     if "browser" in item.fixturenames:
         item.add_marker(pytest.mark.slow)

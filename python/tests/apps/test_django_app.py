@@ -12,6 +12,9 @@ import pytest
 
 from pgbaton.install import install, installed, version
 
+pytestmark = pytest.mark.slow
+
+
 Shop = psycopg.Connection[Any]
 
 

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from test_examples import run_to_end
+from test_example_apps import run_to_end
 
 from pgbaton import _assemble
 

@@ -524,6 +524,7 @@ async def test_asyncio(pgbaton_dsn):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("server", ["given", "embedded"])
 def test_the_plugin(server: str, tmp_path: Path, server_dsn: str) -> None:

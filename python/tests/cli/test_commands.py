@@ -526,6 +526,7 @@ def program(*arguments: str, **environment: str) -> Any:
     )
 
 
+@pytest.mark.slow
 def test_the_environment_is_enough(client: Client, dsn: str) -> None:
     parts = psycopg.conninfo.conninfo_to_dict(dsn)
     names = {"host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "password": "PGPASSWORD",

@@ -50,6 +50,7 @@ def program(*arguments: str, cwd: Path | None = None) -> Iterator[subprocess.Pop
             running.kill()
 
 
+@pytest.mark.slow
 def test_a_worker_runs_until_it_is_stopped(client: Client, tmp_path: Path) -> None:
     (tmp_path / "shop.py").write_text(WORKER)
     job_id = client.enqueue_job("mail", {"to": "you"})
@@ -181,6 +182,7 @@ def test_long_work_shows_a_bar(tmp_path: Path) -> None:
     assert "3,000 enqueued" in seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["ascii", "latin-1"])
 def test_letters_that_the_terminal_lacks_are_escaped(client: Client, encoding: str) -> None:
     payload = {"to": "Käse … 😀"}

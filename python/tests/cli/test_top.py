@@ -224,6 +224,7 @@ def test_the_program_acts_on_keys_and_quits(
 LONG = "a queue whose name has fifty-five bytes, which is a lot"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("width", [40, 80, 120, 200])
 @pytest.mark.parametrize("height", [24, 50])
 def test_a_frame_is_complete_in_a_small_terminal(

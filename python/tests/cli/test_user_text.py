@@ -7,6 +7,9 @@ from typer.main import get_command
 
 from pgbaton.cli import app
 
+pytestmark = pytest.mark.slow
+
+
 TEXT = "[bold]:email:\x1b[31m\x9b\u202e\r\nforged"
 QUEUE = "app:email:send"
 # These print no data, or run until they are stopped.

@@ -34,6 +34,9 @@ from pgbaton.http import Settings, _health, _pool, gateway
 from pgbaton.install import install
 from pgbaton.metrics import Collector
 
+pytestmark = pytest.mark.slow
+
+
 PATIENCE = 60
 NEVER = timedelta(days=1)
 

@@ -17,11 +17,13 @@ import pytest
 from crashing import DURABLE, caught_at, is_lost, is_up, kill_server, restart, state_of
 from invariants import assert_sound
 from load import Load, wait_until
-from proof import record
 
 from pgbaton import Client
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
+
+pytestmark = pytest.mark.slow
+
 
 Connection = psycopg.Connection[Any]
 
@@ -67,7 +69,6 @@ def test_a_worker_that_is_killed_loses_its_jobs_to_others_until_they_are_failed(
     client.skip_job("orders", first)
     assert [job.id for job in client.claim_job_batch("other", ["orders"])] == [second]
     assert_sound(conn)
-    record("killed_workers", crashes_injected=2)
 
 
 @pytest.fixture(scope="module")
@@ -132,7 +133,6 @@ def test_a_backend_that_is_killed_in_a_call_did_nothing(server: Server, name: st
         everything_works(client, jobs)
     with psycopg.connect(server.dsn()) as conn:
         assert_sound(conn)
-    record(f"killed_backend_{name}", crashes_injected=1)
 
 
 @pytest.mark.parametrize("name", CALLS)
@@ -197,7 +197,6 @@ def test_a_server_that_is_killed_in_a_commit_keeps_what_it_wrote(server: Server)
         assert jobs["next"] in [job.id for job in client.claim_job_batch("w", batch_size=100)]
     with psycopg.connect(server.dsn()) as conn:
         assert_sound(conn)
-    record("killed_in_commit", crashes_injected=1)
 
 
 @pytest.mark.parametrize("signal_name", ["SIGKILL", "SIGQUIT"])
@@ -227,7 +226,6 @@ def test_a_server_that_dies_under_load_loses_nothing(server: Server, signal_name
         assert conn.execute("select count(*) from pgbaton.span").fetchone() == (0,)
         later(conn, "0")
         assert_sound(conn)
-    record(f"killed_server_{signal_name}", crashes_injected=1)
 
 
 def test_a_run_whose_stages_did_not_wait_for_the_disk_outlives_the_server(server: Server) -> None:
@@ -252,7 +250,6 @@ def test_a_run_whose_stages_did_not_wait_for_the_disk_outlives_the_server(server
         found = conn.execute("select count(*) from pgbaton.live_jobs where queue = 'staged'")
         assert found.fetchone() == (50_001,)
         assert_sound(conn)
-    record("killed_after_run", crashes_injected=1)
 
 
 def as_owner(server: Server, command: list[str]) -> None:

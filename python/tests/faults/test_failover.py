@@ -10,12 +10,13 @@ import pytest
 from crashing import kill_server
 from invariants import assert_sound
 from load import Load, wait_until
-from proof import record
 from standbys import PRIMARY, either, promote, standby_of
 
 from pgbaton import Client
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
+
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
@@ -46,7 +47,6 @@ def test_workers_go_on_at_the_standby_and_nothing_confirmed_is_lost(primary: Ser
         with psycopg.connect(standby.dsn(), autocommit=True) as conn:
             load.check(conn)
             assert_sound(conn)
-    record("failover", crashes_injected=1)
 
 
 def test_who_looks_may_look_at_a_standby(primary: Server) -> None:

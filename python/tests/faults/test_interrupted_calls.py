@@ -9,10 +9,13 @@ from typing import Any
 
 import psycopg
 import pytest
-from test_contract import public_names
+from contract_calls import public_names
 from whole_contract import Connection, Execute, call_everything, each_call, everything, tables
 
 from pgbaton import Client
+
+pytestmark = pytest.mark.slow
+
 
 # They look at no table.
 LOCK_FREE = {"result_header", "two_phase_backoff", "version"}

@@ -12,6 +12,9 @@ from standbys import PRIMARY, catch_up, crash, promote, standby_of
 from pgbaton.embedded import temporary_server
 from pgbaton.install import install
 
+pytestmark = pytest.mark.slow
+
+
 CLAIM = "select id, lease_token from pgbaton.claim_job_batch('w', '{mail}', batch_size => 1)"
 LOST = 100
 

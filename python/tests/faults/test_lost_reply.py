@@ -9,11 +9,13 @@ import psycopg
 import pytest
 from internals import stored_jobs
 from invariants import assert_sound
-from proof import record
 from proxy import Proxy, proxy_to
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from pgbaton import Client, DuplicateJob, InvalidState, LeaseLost
+
+pytestmark = pytest.mark.slow
+
 
 Connection = psycopg.Connection[Any]
 
@@ -60,7 +62,6 @@ def test_enqueue_with_a_dedup_id_is_not_doubled(
     job_id = client.enqueue_job("orders", **again)  # type: ignore[arg-type]
     assert job_id == client.job_id_of("orders", "payment 1")
     assert jobs(conn) == 1
-    record("lost_reply_enqueue", crashes_injected=1)
 
 
 def test_many_with_dedup_ids_are_not_doubled(
@@ -99,7 +100,6 @@ def test_complete_says_that_the_job_runs_no_more(
     assert verdicts == ["invalid_state", "invalid_state"]
     assert {client.get_job(i).state for i in ids} == {"completed"}
     assert client.complete_claim(token) == 0
-    record("lost_reply_complete", crashes_injected=2)
 
 
 def test_fail_counts_once(client: Client, lost: Callable[[Any], None]) -> None:

@@ -19,15 +19,18 @@ from typing import Any
 
 import psycopg
 import pytest
+from contract_calls import public_names
 from crashing import is_up
 from load import wait_until
 from ports import free_port
 from prerequisites import require
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
-from test_contract import public_names
 from whole_contract import call_everything, each_call
 
 from pgbaton import Client, Worker
+
+pytestmark = pytest.mark.slow
+
 
 Connection = psycopg.Connection[Any]
 

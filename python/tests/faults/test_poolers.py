@@ -18,6 +18,8 @@ from pgbaton import Client, Worker
 from pgbaton._connection import policy, tcp
 from pgbaton._runtime.database import Database
 
+pytestmark = pytest.mark.slow
+
 
 class FailingPooler(BlackHole):
     """Answers one request with an error, and closes its connection."""

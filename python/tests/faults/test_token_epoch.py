@@ -4,6 +4,7 @@ import os
 import signal
 
 import psycopg
+import pytest
 from crashing import is_lost, is_up
 from load import wait_until
 from standbys import DURABLE, PRIMARY, catch_up, crash, promote, standby_of
@@ -11,6 +12,8 @@ from standbys import DURABLE, PRIMARY, catch_up, crash, promote, standby_of
 from pgbaton import Client
 from pgbaton.embedded import temporary_server
 from pgbaton.install import install
+
+pytestmark = pytest.mark.slow
 
 
 def next_token(server):

@@ -130,6 +130,7 @@ def test_only_what_is_no_secret_is_open() -> None:
     assert {route.path for route in all_routes() if route.is_open} == OPEN
 
 
+@pytest.mark.slow
 def test_no_route_is_answered_without_a_token_that_is_known(world: World) -> None:
     before = world.contents()
     count = 0
@@ -169,6 +170,7 @@ def test_each_route_is_answered_with_a_known_token(world: World, scheme: str) ->
             assert status == (404 if "{id}" in target.route.path else 200), target
 
 
+@pytest.mark.slow
 def test_pages_of_other_origins_reach_no_route(world: World) -> None:
     before = world.contents()
     for target in targets(world.parameters, *METHODS):
@@ -277,6 +279,7 @@ def test_a_queue_called_like_a_route_is_guarded_like_any(world: World, name: str
         assert shop.post(f"{path}/ack", {"id": message_id}) == {"ok": True}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "target",
     [

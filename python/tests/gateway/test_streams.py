@@ -87,6 +87,7 @@ def test_all_streams_get_some(gateway: Served, client: Client, queue: str, path:
         assert len(got[0] | got[1]) == 10
 
 
+@pytest.mark.slow
 def test_one_connection_listens_for_all_streams(server_dsn: str, template: str) -> None:
     """In a database of its own, where no other gateway listens."""
     with database(server_dsn, template, "one_listener") as dsn, serving(dsn) as gateway:
@@ -273,6 +274,7 @@ def test_stopping_the_gateway_gives_everything_back(
         assert states(client, ids) == [JobState.RETRY] * 3
 
 
+@pytest.mark.slow
 def test_streams_outlive_a_lost_database_connection(
     make_database: Callable[[str], str], template: str
 ) -> None:
@@ -294,6 +296,7 @@ def test_streams_outlive_a_lost_database_connection(
             assert next(messages(stream))["id"] == str(job_id)
 
 
+@pytest.mark.slow
 def test_cleanup_interval(client: Client, gateway_dsn: str, queue: str) -> None:
     """Of a schedule that is due: with an interval it runs, with 0 it does not."""
     client.create_schedule("due", queue, "* * * * *")

@@ -6,8 +6,8 @@ import asyncio
 import resource
 
 import pytest
-from many import Reader, open_readers
 from serving import Served
+from stream_readers import Reader, open_readers
 
 from pgbaton import AsyncClient, Client
 

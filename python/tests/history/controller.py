@@ -78,13 +78,6 @@ class Run:
     crashes: Counter[str] = field(default_factory=Counter)
     deadlocks: str = ""
 
-    def figures(self) -> dict[str, int]:
-        return {
-            "histories_checked": 1,
-            "calls_checked": len(self.history.calls),
-            "crashes_injected": self.crashes.total(),
-        }
-
 
 class Controller:
     def __init__(self, server: Server, folder: Path, seed: int, level: str | None) -> None:

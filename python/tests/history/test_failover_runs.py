@@ -4,8 +4,9 @@ import pytest
 from checker import grouped
 from failovers import run_with_failover
 from free_run import report
-from proof import record
 from sampling import SEED
+
+pytestmark = pytest.mark.slow
 
 
 @pytest.mark.timeout(600)
@@ -23,9 +24,3 @@ def test_a_run_across_a_failover(mode, spans):
         history = loss.survivors(history)
     said = report(history)
     assert not said, f"PGBATON_SEED={SEED}\n{said}"
-    record(
-        f"history_{mode}_failover",
-        histories_checked=1,
-        calls_checked=len(history.calls),
-        crashes_injected=1,
-    )

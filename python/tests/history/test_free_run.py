@@ -5,22 +5,22 @@ from __future__ import annotations
 import pytest
 from controller import free_run
 from free_run import report
-from proof import record
 from sampling import SEED
 
+pytestmark = pytest.mark.slow
 
-def check(seconds: float, name: str, level: str | None = None) -> None:
+
+def check(seconds: float, level: str | None = None) -> None:
     done = free_run(seconds, SEED, level=level)
     said = report(done.history)
     assert not said, f"PGBATON_SEED={SEED}\n{said}\n{done.deadlocks}"
     assert done.history.claims
     assert done.crashes
-    record(name, **done.figures())
 
 
 @pytest.mark.timeout(300)
 def test_a_short_run() -> None:
-    check(12, "history_short")
+    check(12)
 
 
 @pytest.mark.timeout(300)
@@ -28,10 +28,10 @@ def test_a_short_run() -> None:
 @pytest.mark.sample(1)
 def test_a_short_run_at_one_level(level: str) -> None:
     """Nobody is there who sees more than a snapshot of its own."""
-    check(8, f"history_{level.replace(' ', '_')}", level)
+    check(8, level)
 
 
 @pytest.mark.proof
 @pytest.mark.timeout(600)
 def test_a_long_run() -> None:
-    check(120, "history_long")
+    check(120)

@@ -14,8 +14,10 @@ from controller import free_run
 from faults import FAULTS, Fault, sound_script
 from hypothesis import HealthCheck, Phase, settings
 from machine import run_machine
-from proof import record
 from sessions import Session
+
+pytestmark = pytest.mark.slow
+
 
 SCENARIOS = sorted({f.net for f in FAULTS} - {"machine", "free_run"})
 CALLS_TO_CATCH = 20_000
@@ -114,10 +116,7 @@ QUICK = (
     ],
 )
 def test_a_planted_fault_is_caught(fault: Fault, make_database: Callable[[], str]) -> None:
-    file = f"fault_{FAULTS.index(fault) + 1:02}"
-    record(file, planted_faults=1, planted_faults_caught=0)
     assert is_caught(fault, make_database)
-    record(file, planted_faults=1, planted_faults_caught=1)
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS)

@@ -3,6 +3,8 @@
 import pytest
 from test_old_snapshots import PARTS, Matrix, run_all_pairs
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.proof
 @pytest.mark.timeout(1800)

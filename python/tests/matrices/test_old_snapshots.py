@@ -16,10 +16,12 @@ from typing import Any, LiteralString, cast
 import psycopg
 import pytest
 from invariants import assert_rules, assert_sound
-from proof import record
 from sampling import sampled, seeded
 from sessions import Session
 from writing_calls import DRAIN, LEFT_OUT, RECIPES, SCENE, calls, writing_functions
+
+pytestmark = pytest.mark.slow
+
 
 Cell = tuple[Any, ...]  # f, g, mode, policy and perhaps what A calls after g
 
@@ -293,4 +295,3 @@ def run_all_pairs(matrix: Matrix, kind: str, part: int) -> None:
     """Runs one part of the matrix "snapshots" or "waits"."""
     chosen = (snapshot_cells() if kind == "snapshots" else all_pairs("waits"))[part::PARTS]
     run_cells(matrix, chosen, f"all pairs, {kind}, part {part}")
-    record(f"all_pairs_{kind}_{part}", snapshot_pairs=len(chosen))

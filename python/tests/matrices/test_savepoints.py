@@ -6,10 +6,12 @@ import random
 
 import psycopg
 import pytest
-from proof import record
 from sampling import sampled, seeded
 from test_old_snapshots import Matrix
 from writing_calls import calls
+
+pytestmark = pytest.mark.slow
+
 
 Call = tuple[str, str]
 
@@ -64,4 +66,3 @@ def test_a_sample_and_each_call_again(matrix: Matrix) -> None:
 def test_many_pairs(matrix: Matrix) -> None:
     chosen = random.Random(16).sample(cells(), 2_000)
     run(matrix, chosen)
-    record("savepoints", snapshot_pairs=len(chosen))

@@ -18,6 +18,9 @@ from writing_calls import calls
 from pgbaton.embedded import temporary_server
 from pgbaton.install import install
 
+pytestmark = pytest.mark.slow
+
+
 SLEEP = "select wait from pgbaton.wait_for_jobs('sleeper', null)"
 ENDS = ["commit prepared 'cell'", "rollback prepared 'cell'"]
 

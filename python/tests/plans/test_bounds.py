@@ -24,6 +24,9 @@ from public_api import FUNCTIONS, VIEWS
 from recipes import calls
 from world import Sizes
 
+pytestmark = pytest.mark.slow
+
+
 FORCED = 0  # with plan_cache_mode = force_generic_plan
 FEW_EXECUTIONS = [FORCED, 1]
 # The sixth of a prepared statement is the first that may use a generic plan.
@@ -205,7 +208,6 @@ SIZES = {
 
 
 @pytest.mark.parametrize("kind", ["autovacuum", "empty"])
-@pytest.mark.slow
 def test_each_call(make_database: Callable[..., str], template: str, kind: str) -> None:
     check(Databases(make_database, template, SMALL), kind, FEW_EXECUTIONS)
 

@@ -9,6 +9,9 @@ from public_api import ENTRIES
 from recipes import calls
 from test_bounds import Counter, Databases, completed, given, limits, measured, too_much
 
+pytestmark = pytest.mark.slow
+
+
 BACKLOG = 1_600
 """Rows in each state: more than a call that is about ten rows may read."""
 JIT_ABOVE_COST = 100_000
@@ -84,7 +87,6 @@ def faults(counter, policies):
     return too_much(measured(counter, statements, [1]), about) + sorted(counter.compiled)
 
 
-@pytest.mark.slow
 def test_each_read(make_database, template):
     with Databases(make_database, template, world.Sizes(300, 30, 6, 30, 12, 6)).none() as conn:
         counter = CompileCounter(conn)

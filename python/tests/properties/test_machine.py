@@ -8,11 +8,12 @@ import psycopg
 import pytest
 from hypothesis import settings
 from machine import run_machine
-from proof import record
 from sampling import IS_PROOF
+
+pytestmark = pytest.mark.slow
 
 
 @pytest.mark.timeout(1200)  # a failure is made as short as possible first, for five minutes at most
 def test_any_sequence_of_calls(shared: psycopg.Connection[Any]) -> None:
     how = settings(max_examples=400 if IS_PROOF else 20, stateful_step_count=50)
-    record("machine", calls_checked=run_machine(shared, how))
+    assert run_machine(shared, how) > 0

@@ -9,6 +9,9 @@ from invariants import assert_sound
 from load import Load, wait_until
 from routes import FROM_MAIN, routes
 
+pytestmark = pytest.mark.slow
+
+
 CLOCK = (
     "create or replace function pgbaton._now() returns timestamptz language sql volatile"
     " as $$ select clock_timestamp() + interval '{} hours' $$"

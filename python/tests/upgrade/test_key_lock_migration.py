@@ -3,11 +3,14 @@
 from contextlib import closing
 
 import psycopg
+import pytest
 from invariants import assert_sound
 from routes import FROM_MAIN, routes
 from sessions import Session
 
 from pgbaton import _assemble
+
+pytestmark = pytest.mark.slow
 
 
 @routes(FROM_MAIN[0])

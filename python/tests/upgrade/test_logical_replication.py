@@ -11,6 +11,9 @@ from psycopg import sql
 from pgbaton import embedded
 from pgbaton.install import install, upgrade
 
+pytestmark = pytest.mark.slow
+
+
 CLOCK = (
     "create or replace function pgbaton._now() returns timestamptz language sql volatile"
     " as $$ select clock_timestamp() + interval '{} days' $$"

@@ -11,6 +11,9 @@ from routes import FROM_MAIN, TO_NEXT, routes
 
 from pgbaton import install
 
+pytestmark = pytest.mark.slow
+
+
 QUEUES = "select pgbaton.create_queue('mail'), pgbaton.create_fifo_queue('orders')"
 
 

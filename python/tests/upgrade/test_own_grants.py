@@ -7,6 +7,9 @@ from routes import FROM_MAIN, routes
 
 from pgbaton import Worker
 
+pytestmark = pytest.mark.slow
+
+
 # What the Worker of that version calls.
 WORKER = (
     "acknowledge_cancellation claim_job_batch complete_and_claim complete_jobs extend_leases"

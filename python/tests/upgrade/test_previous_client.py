@@ -11,6 +11,9 @@ import frozen
 import pytest
 from invariants import assert_sound
 
+pytestmark = pytest.mark.slow
+
+
 PROGRAM = Path(__file__).with_name("previous_program.py")
 SCENARIOS = [
     "calls",

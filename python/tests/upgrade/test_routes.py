@@ -19,6 +19,9 @@ from whole_contract import call_everything
 from pgbaton import Client, _assemble
 from pgbaton import install as installer
 
+pytestmark = pytest.mark.slow
+
+
 DATABASE = 'a "quoted" Dätabase'
 
 

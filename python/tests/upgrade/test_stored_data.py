@@ -8,6 +8,9 @@ import pytest
 from invariants import assert_sound
 from routes import FROM_FORMAT_1, Upgrade, routes
 
+pytestmark = pytest.mark.slow
+
+
 READS = [
     "select to_jsonb(j) || to_jsonb(pgbaton.get_job(j.id)) from pgbaton.jobs as j order by j.id",
     "select to_jsonb(q) from pgbaton.list_queues() as q order by q.queue",

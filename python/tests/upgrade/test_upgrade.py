@@ -28,6 +28,9 @@ from pgbaton import _assemble
 from pgbaton import install as installer
 from pgbaton.cli import app
 
+pytestmark = pytest.mark.slow
+
+
 Connection = psycopg.Connection[Any]
 
 JOBS = 241

@@ -29,6 +29,9 @@ from pgbaton._runtime import timers
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
 
+pytestmark = pytest.mark.slow
+
+
 NEVER = timedelta(days=1)
 
 

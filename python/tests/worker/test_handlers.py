@@ -412,10 +412,12 @@ def in_process(dsn: str, client: Client, what: str, **options: Any) -> JobInfo:
     return client.get_job(job_id)
 
 
+@pytest.mark.slow
 def test_a_process_handler_runs_in_another_process(dsn: str, client: Client) -> None:
     assert in_process(dsn, client, "pid").result not in (None, os.getpid())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("what", "says"),
     [
@@ -445,6 +447,7 @@ worker.run(burst=True)
 """
 
 
+@pytest.mark.slow
 def test_a_process_that_imports_its_program_does_not_run_the_worker(
     dsn: str, client: Client, tmp_path: Path
 ) -> None:
@@ -461,6 +464,7 @@ def test_a_process_that_imports_its_program_does_not_run_the_worker(
     ] * 2
 
 
+@pytest.mark.slow
 def test_an_exception_of_a_class_that_only_its_process_has(dsn: str, client: Client) -> None:
     """The worker cannot read it, and yet knows what it said."""
     assert in_process(dsn, client, "give up").error_message == "no such house"
@@ -479,6 +483,7 @@ def test_threads_that_outlive_their_job_do_not_speak_for_the_next_one(
     assert client.get_job(ids[-1]).current_stage is None
 
 
+@pytest.mark.slow
 def test_each_job_of_a_process_has_a_context_of_its_own(dsn: str, client: Client) -> None:
     worker = Worker(dsn, capacity=1)
     worker.handler("mail", process=True)(process_handlers.work)
@@ -487,12 +492,14 @@ def test_each_job_of_a_process_has_a_context_of_its_own(dsn: str, client: Client
     assert [client.get_job(job_id).result for job_id in ids] == [None, None]
 
 
+@pytest.mark.slow
 def test_a_process_handler_that_floods_memory(dsn: str, client: Client) -> None:
     job = in_process(dsn, client, "flood", memory_limit=2 << 30)
     assert job.state == "failed"
     assert "MemoryError" in (job.error_message or "")
 
 
+@pytest.mark.slow
 def test_a_process_handler_that_never_ends_is_killed_at_its_timeout(
     dsn: str, client: Client
 ) -> None:
@@ -501,6 +508,7 @@ def test_a_process_handler_that_never_ends_is_killed_at_its_timeout(
     assert job.error_message == "the handler ran longer than 0:00:05"
 
 
+@pytest.mark.slow
 def test_a_program_that_a_killed_process_left_holds_nobody_up(dsn: str, client: Client) -> None:
     began = time.monotonic()
     job = in_process(dsn, client, "leave a program", timeout=ENOUGH_FOR_A_PROCESS)
@@ -508,6 +516,7 @@ def test_a_program_that_a_killed_process_left_holds_nobody_up(dsn: str, client: 
     assert time.monotonic() - began < 50  # it would go on for 60 seconds
 
 
+@pytest.mark.slow
 def test_a_process_that_died_while_it_had_nothing_to_do_fails_no_job(
     dsn: str, client: Client
 ) -> None:
@@ -524,6 +533,7 @@ def test_a_process_that_died_while_it_had_nothing_to_do_fails_no_job(
         assert wait_for_state(client, after, "completed", "failed") == "completed"
 
 
+@pytest.mark.slow
 def test_a_process_that_was_killed_as_its_handler_ended_gets_no_other_job(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -542,6 +552,7 @@ def test_a_process_that_was_killed_as_its_handler_ended_gets_no_other_job(
     assert job.state == "completed"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_a_signal_to_a_process_that_begins_fails_no_job(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch, number: signal.Signals

@@ -12,6 +12,9 @@ from workers import running, wait_for_state, wait_until
 
 from pgbaton import Worker
 
+pytestmark = pytest.mark.slow
+
+
 WORKER = """
 import sys, pgbaton, process_handlers
 worker = pgbaton.Worker(sys.argv[1])

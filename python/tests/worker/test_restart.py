@@ -11,6 +11,9 @@ from workers import PATIENCE, running, wait_for_state, wait_until
 
 from pgbaton import Counts, Worker
 
+pytestmark = pytest.mark.slow
+
+
 MODULE = """
 import uuid, pgbaton
 START = uuid.uuid4().hex
@@ -134,7 +137,6 @@ def test_the_command_restarts_itself(dsn, client, tmp_path):
     assert first == second != third
 
 
-@pytest.mark.slow
 def test_reload_follows_changes_and_outlives_a_broken_module(dsn, client, tmp_path):
     module = tmp_path / "app.py"
     module.write_text(MODULE.format(options="", job_type="old"))

@@ -30,6 +30,9 @@ from pgbaton import Client, RunningJob, Worker
 from pgbaton._util.signals import SAME_REQUEST
 from pgbaton.worker import Counts
 
+pytestmark = pytest.mark.slow
+
+
 PROGRAM = Path(__file__).with_name("program.py")
 
 

@@ -17,6 +17,9 @@ from pgbaton import Client
 from pgbaton.embedded import temporary_server
 from pgbaton.install import install
 
+pytestmark = pytest.mark.slow
+
+
 KEYS = {"a": "async", "b": "async", "c": "async", "d": "program"}
 FAULTS = ["partition", "kill", "restart", "black hole", "hang"]
 JOBS = 4

@@ -14,6 +14,9 @@ from workers import PATIENCE, running, terminate_all, wait_for_state, wait_until
 from pgbaton import Client, UnknownQueue, Worker
 from pgbaton._runtime.health import answer
 
+pytestmark = pytest.mark.slow
+
+
 SECOND = timedelta(seconds=1)
 
 
@@ -62,7 +65,6 @@ def test_a_waiting_call_is_left_alone_but_shows_in_readiness(
     assert "no response" not in caplog.text
 
 
-@pytest.mark.slow
 def test_an_attempt_ends_with_its_lease_without_the_database(client, proxy):
     worker, interrupted = Worker(proxy.dsn, lease=2 * SECOND), threading.Event()
 

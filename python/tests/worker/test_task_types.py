@@ -8,7 +8,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from pgbaton import _assemble
+
+pytestmark = pytest.mark.slow
+
 
 SAMPLE = Path(__file__).with_name("typed_calls.py")
 NOTED = re.compile(r"# \[([\w-]+)\]")

@@ -9,7 +9,6 @@ from contextlib import closing, contextmanager
 
 import psycopg
 import pytest
-from proof import record
 from psycopg import sql
 from psycopg.conninfo import make_conninfo
 from sampling import seeded
@@ -96,8 +95,6 @@ def test_a_mode_withstands_an_event(runs, event, mode):
     evidence = runs.pop((event, mode)).result()
     if broken := broken_rules(evidence):
         pytest.fail("\n".join([*broken, f"The log is in {evidence.log.folder}"]))
-    if evidence.killed:
-        record(f"worker_{event}_{mode}", crashes_injected=len(evidence.killed))
 
 
 def test_the_sample_has_every_event_and_every_mode():

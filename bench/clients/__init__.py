@@ -1,0 +1,1 @@
+"""The worker, the HTTP gateway and the command line on their own."""

@@ -1,0 +1,1 @@
+"""pgbaton's SQL compared with that of other queues."""

@@ -1,0 +1,159 @@
+"""Measures real workers side by side, one process each, and prints Markdown tables.
+
+Each trial starts one worker on a fresh copy of a backlog, counts its handler calls for a few
+seconds, and stops it. It then checks against the database that those jobs ran once, in order per
+key, and were completed. The cells take turns, and the tables show medians. Server CPU includes
+the start and the stop of the worker's connections. Exits with 1 if a trial fails.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import pickle
+import re
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from bench.real_workers import system
+from bench.real_workers.base import Backlog, Calls, Cell, Trial
+from bench.real_workers.cells import CELLS
+from bench.real_workers.meter import WrongResult, verify
+from bench.real_workers.report import Figures, markdown
+from bench.server import SETTINGS, Bench
+from pgbaton import embedded
+
+DATABASE = "trial"
+TIMEOUT_SECONDS = 90  # for a worker to start and to stop
+
+Templates = dict[tuple[str, Backlog], str]
+
+
+def make_templates(bench: Bench, cells: Sequence[Cell]) -> Templates:
+    """Fills one database for each queue and backlog, and returns their names."""
+    backlogs = dict.fromkeys((cell.system, cell.backlog) for cell in cells)
+    templates = {backlog: f"template_{n}" for n, backlog in enumerate(backlogs)}
+    systems = {name: system(name) for name, _ in backlogs}
+
+    def fill(name: str, backlog: Backlog) -> None:
+        database = templates[name, backlog]
+        with bench.connect("postgres") as conn:
+            conn.execute(f"create database {database}")
+        systems[name].fill(bench.server.dsn(dbname=database), backlog)
+        with bench.connect(database) as conn:
+            conn.execute("vacuum analyze")
+
+    with ThreadPoolExecutor(3) as pool:
+        slowest_first = sorted(backlogs, key=lambda pair: not pair[1].singly)
+        list(pool.map(lambda pair: fill(*pair), slowest_first))
+    with bench.connect("postgres") as conn:
+        conn.execute("checkpoint")
+    return templates
+
+
+def run_worker(trial: Trial) -> Calls:
+    """Runs it in a process group of its own, so that a timeout also ends a child in Node."""
+    with subprocess.Popen(
+        [sys.executable, "-m", "bench.real_workers"],
+        cwd=Path(__file__).parents[2],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        process_group=0,
+    ) as process:
+        try:
+            output, _ = process.communicate(
+                pickle.dumps(trial), timeout=trial.cell.seconds + TIMEOUT_SECONDS
+            )
+        finally:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)
+    if process.returncode:
+        raise subprocess.CalledProcessError(process.returncode, "the worker")
+    return Calls(**json.loads(output))
+
+
+def measure(bench: Bench, cell: Cell, template: str) -> Figures:
+    """One verified trial."""
+    with bench.connect("postgres") as conn:
+        conn.execute(f"drop database if exists {DATABASE} with (force)")
+        conn.execute(f"create database {DATABASE} template {template}")
+    bench.wait_for_backends("postgres")
+    # Not Bench.measure: its checkpoint would add about a second to each trial.
+    ticks = bench.cpu_ticks()
+    calls = run_worker(Trial(cell, bench.server.dsn(dbname=DATABASE)))
+    bench.wait_for_backends(DATABASE)
+    server_seconds = (bench.cpu_ticks() - ticks) / os.sysconf("SC_CLK_TCK")
+    with bench.connect(DATABASE) as conn:
+        verify(calls, cell.backlog, system(cell.system).completed(conn, cell.backlog))
+    return Figures(
+        rate=calls.timed / calls.seconds,
+        worker_cpu_us=calls.cpu_seconds * 1e6 / calls.timed,
+        server_cpu_us=server_seconds * 1e6 / len(calls.numbers),
+    )
+
+
+def measure_all(bench: Bench, cells: Sequence[Cell]) -> tuple[dict[str, list[Figures]], list[str]]:
+    """The figures by cell, and the failures. A cell that fails once has no figures."""
+    began = time.monotonic()
+
+    def progress(text: str) -> None:
+        print(f"{time.monotonic() - began:4.0f} s  {text}", file=sys.stderr, flush=True)
+
+    templates = make_templates(bench, cells)
+    progress("the backlogs are enqueued")
+    results: dict[str, list[Figures]] = {cell.name: [] for cell in cells}
+    failures = []
+    for _ in range(bench.runs):
+        for cell in [cell for cell in cells if cell.name in results]:
+            try:
+                figures = measure(bench, cell, templates[cell.system, cell.backlog])
+            except (WrongResult, subprocess.SubprocessError) as error:
+                del results[cell.name]
+                failures.append(f"FAILED {cell.name}: {error}")
+                progress(failures[-1])
+            else:
+                results[cell.name].append(figures)
+                progress(f"{cell.name}: {figures.rate:,.0f} jobs/s")
+    return results, failures
+
+
+def scaled(cell: Cell, scale: float) -> Cell:
+    jobs = max(2, int(cell.backlog.jobs * scale))
+    return cell._replace(backlog=cell.backlog._replace(jobs=jobs), seconds=cell.seconds * scale)
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    parser = argparse.ArgumentParser(
+        description=__doc__, epilog=f"Cells: {', '.join(cell.name for cell in CELLS)}."
+    )
+    parser.add_argument("--cells", default="", metavar="REGEX", help="only those that match")
+    parser.add_argument("--runs", type=int, default=3, help="runs of each (default: 3)")
+    parser.add_argument("--scale", type=float, default=1.0, help="factor for jobs and seconds")
+    parser.add_argument("--bindir", type=Path, help="server programs (default: the newest)")
+    options = parser.parse_args(arguments)
+    if options.runs < 1 or options.scale <= 0:
+        parser.error("--runs and --scale must be positive")
+    cells = [scaled(cell, options.scale) for cell in CELLS if re.search(options.cells, cell.name)]
+    if not cells:
+        parser.error(f"no cell matches {options.cells!r}; --help lists them")
+    versions = [system(name).version() for name in dict.fromkeys(cell.system for cell in cells)]
+
+    bindir = embedded.use_bindir(options.bindir) if options.bindir else embedded.default_bindir()
+    with embedded.temporary_server(bindir, SETTINGS, durable=True) as server:
+        results, failures = measure_all(Bench(server, options.runs, options.scale), cells)
+    print(
+        f"{os.cpu_count()} cores, PostgreSQL {bindir.version}, {', '.join(versions)}."
+        f" Medians of {options.runs} runs at scale {options.scale:g}.\n"
+    )
+    print(markdown(results), *failures, sep="\n")
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,1 @@
+"""Spark writes, reads and processing, each compared with a baseline."""

@@ -1,0 +1,1 @@
+"""What SQL calls cost the server."""

@@ -1,0 +1,140 @@
+"""Counts the server's instructions for each hot call, and prints a Markdown table.
+
+Counts do not depend on the load of the machine. A single-user server runs under callgrind, with a
+stopped clock so that maintenance runs only in the row that names it. Needs valgrind.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from pgbaton.embedded import default_bindir
+
+ROOT = Path(__file__).resolve().parents[2]
+WARM_UP, CALLS = 7, 10
+DUMP = "select pg_sleep(0)"  # callgrind writes its counters at each call of this function
+
+SET_UP = [
+    "create or replace function pgbaton._now() returns timestamptz language sql volatile"
+    " as $$ select timestamptz '2030-01-01 12:00Z' $$",
+    "select pgbaton.create_queue('plain'), pgbaton.create_queue('retry')",
+    "select pgbaton.create_fifo_queue('fifo')",
+    "create table held (ids bigint[], tokens bigint[])",
+    "insert into held values ('{}', '{}')",
+    "select count(*) from pgbaton.enqueue_batch('plain', array_fill(jsonb '{}', '{6000}'))",
+    "select count(*) from pgbaton.enqueue_batch('retry', array_fill(jsonb '{}', '{1000}'))",
+    "select count(*) from pgbaton.enqueue_batch('fifo', array_fill(jsonb '{}', '{4000}'),"
+    " array(select (i % 500)::text from generate_series(1, 4000) as i))",
+]
+
+
+def after_claim(queue: str, size: int, call: str) -> str:
+    return (
+        f"select {call} from (select array_agg(id) as ids, min(lease_token) as token"
+        f" from pgbaton.claim_job_batch('w', '{{{queue}}}', batch_size => {size})) as c"
+    )
+
+
+def worker_turn(queue: str) -> str:
+    return (
+        "update held as h set (ids, tokens) = (select array_agg(id), array_agg(lease_token)"
+        f""" from pgbaton.report_and_claim('[]', 'w', '[{{"queue": "{queue}"}}]',"""
+        " completed_ids => h.ids, completed_tokens => h.tokens) where kind = 'claimed')"
+    )
+
+
+TEN = "array_fill(jsonb '{}', '{10}')"
+KEYS = "array(select i::text from generate_series(1, 10) as i)"
+COMPLETE_ONE = "pgbaton.complete_job(ids[1], lease_token => token)"
+COMPLETE_ALL = "pgbaton.complete_jobs(ids, token)"
+WORKLOADS = {
+    "claim 1, complete_job": after_claim("plain", 1, COMPLETE_ONE),
+    "claim 1, complete_job, keyed": after_claim("fifo", 1, COMPLETE_ONE),
+    "claim 10, complete_jobs": after_claim("plain", 10, COMPLETE_ALL),
+    "claim 10, complete_jobs, keyed": after_claim("fifo", 10, COMPLETE_ALL),
+    "claim 10, complete_claim": after_claim("plain", 10, "pgbaton.complete_claim(token)"),
+    "claim 10, complete_and_claim": after_claim(
+        "plain", 10, "pgbaton.complete_and_claim(ids, token, 'w', '{plain}')"
+    ),
+    "claim 10, extend_leases": after_claim("plain", 10, "pgbaton.extend_leases(ids, token)"),
+    "claim 1, fail_job": after_claim("retry", 1, "pgbaton.fail_job(ids[1], 'e', token)"),
+    "claim 10, fail_jobs": after_claim(
+        "retry", 10, "pgbaton.fail_jobs(ids, array_fill(text 'e', '{10}'), token)"
+    ),
+    "claim 10, release_jobs": after_claim("plain", 10, "pgbaton.release_jobs(ids, token)"),
+    "claim 10 with maintenance": "select set_config('pgbaton.tended_at', '0', false); "
+    + after_claim("plain", 10, "token"),
+    "report_and_claim": worker_turn("plain"),
+    "report_and_claim, keyed": worker_turn("fifo"),
+    "enqueue_job": "select pgbaton.enqueue_job('plain')",
+    "enqueue_job, keyed": "select pgbaton.enqueue_job('fifo', singleton_key => '1')",
+    "enqueue_job, with options": "select pgbaton.enqueue_job('plain', max_attempts => 3)",
+    "enqueue_batch": f"select pgbaton.enqueue_batch('plain', {TEN})",
+    "enqueue_batch, keyed": f"select pgbaton.enqueue_batch('fifo', {TEN}, {KEYS})",
+    "enqueue_jobs": f"select pgbaton.enqueue_jobs('plain', to_jsonb({TEN}))",
+}
+
+
+def install_script(checkout: Path, folder: Path) -> str:
+    assembler = checkout / "python" / "pgbaton" / "_assemble.py"
+    subprocess.run([sys.executable, "-I", assembler, folder], check=True)
+    return (folder / "install.sql").read_text("utf-8").partition("\n")[2]
+
+
+def statements(workloads: list[str]) -> Iterator[str]:
+    for workload in workloads:
+        yield from [*[workload] * WARM_UP, DUMP, *[workload] * CALLS, DUMP]
+
+
+def count(checkout: Path, workloads: list[str]) -> list[float]:
+    """The instructions of one call of each workload."""
+    bindir, user = default_bindir().path, "nobody" if os.geteuid() == 0 else None
+    with tempfile.TemporaryDirectory(prefix="pgbaton-instructions-") as name:
+        folder = Path(name)
+        script = install_script(checkout, folder)
+        if user:
+            shutil.chown(folder, user)
+
+        def run(command: list[str | Path], text: str = "") -> None:
+            done = subprocess.run(
+                command, input=text, text=True, capture_output=True, cwd=folder, user=user
+            )
+            if done.returncode or "ERROR:" in done.stderr:
+                sys.exit(done.stderr)
+
+        server: list[str | Path] = [bindir / "postgres", "--single", "-F", "-D", "data"]
+        run([bindir / "initdb", "--no-sync", "--locale=C", "-E", "UTF8", "data"])
+        # With -j a statement ends at a semicolon and an empty line, so the script is one.
+        run([*server, "-j", "postgres"], re.sub(r"\n+", "\n", script))
+        run([*server, "postgres"], "\n".join(SET_UP) + "\n")
+        callgrind = ["--tool=callgrind", "--dump-before=pg_sleep", "--callgrind-out-file=dump"]
+        calls = "\n".join(statements(workloads)) + "\n"
+        run(["valgrind", *callgrind, *server, "postgres"], calls)
+        dumps = [(folder / f"dump.{2 * n}").read_text() for n in range(1, len(workloads) + 1)]
+    return [int(dump.rpartition("totals:")[2]) / CALLS for dump in dumps]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--against", type=Path, metavar="CHECKOUT", help="compare with its SQL")
+    parser.add_argument("--calls", default="", metavar="REGEX", help="select rows")
+    args = parser.parse_args()
+    names = [name for name in WORKLOADS if re.search(args.calls, name)]
+    workloads = [WORKLOADS[name] for name in names]
+    ours = count(ROOT, workloads)
+    theirs = count(args.against, workloads) if args.against else ours
+    print("| Call | Instructions | Change |\n|---|--:|--:|")
+    for name, now, before in zip(names, ours, theirs, strict=True):
+        print(f"| {name} | {now:,.0f} | {now / before - 1:+.1%} |")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,36 @@
+"""A pytest plugin: `--tier=integration` runs the tests marked `slow`, `--tier=fast` the others."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+SLOW_FILE = re.compile(rb"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--tier", choices=("fast", "integration"), help="without or with `slow`")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "slow: run by make test-integration, not by make test")
+
+
+def tier_of(item: pytest.Item) -> str:
+    return "integration" if item.get_closest_marker("slow") else "fast"
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Unlike `-m "not slow"`, the fast tier does not import files that hold none of its tests."""
+    if config.getoption("tier") == "fast" and collection_path.match("test_*.py"):
+        return bool(SLOW_FILE.search(collection_path.read_bytes())) or None
+    return None
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if tier := config.getoption("tier"):
+        others = {item for item in items if tier_of(item) != tier}
+        config.hook.pytest_deselected(items=[item for item in items if item in others])
+        items[:] = [item for item in items if item not in others]

@@ -1,0 +1,82 @@
+"""The benchmarks of real workers and of keys run, and their checks notice wrong results."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+
+from bench.real_workers import compare
+from bench.real_workers.base import Backlog, Calls, Cell
+from bench.real_workers.meter import Meter, WrongResult, verify
+from bench.real_workers.report import Figures, markdown
+from bench.sql import keyed_cost
+
+pytestmark = pytest.mark.slow
+
+
+TWO_KEYS = Backlog(jobs=6, keys=2)
+
+
+def calls(numbers: list[int]) -> Calls:
+    """The last one started after time was up."""
+    return Calls(numbers, timed=len(numbers) - 1, seconds=1, cpu_seconds=1)
+
+
+@pytest.mark.parametrize(
+    ("numbers", "completed", "message"),
+    [
+        ([0, 1, 1, 2], {0, 1, 2}, "repeated"),
+        ([0, 1, 2, 3], {0, 2, 3}, "handled but not completed"),
+        ([0, 1, 2], {0, 1, 2, 3}, "completed but not handled"),
+        ([2, 1, 0, 3], {0, 1, 2, 3}, "job 2 ran before job 0"),
+        ([0, 1, 4], {0, 1, 4}, "job 4 ran before job 2"),
+    ],
+)
+def test_wrong_results_are_noticed(numbers: list[int], completed: set[int], message: str) -> None:
+    verify(calls([1, 0, 3, 2]), TWO_KEYS, {0, 1, 3})
+    with pytest.raises(WrongResult, match=message):
+        verify(calls(numbers), TWO_KEYS, completed)
+
+
+def test_a_stall_counts_as_time_and_later_calls_are_not_timed() -> None:
+    stops = []
+    meter = Meter(Cell("c", "pgbaton", TWO_KEYS, seconds=0.05), lambda: stops.append(True))
+    meter.handle(0)
+    with pytest.raises(WrongResult, match="stopped early"):
+        _ = meter.calls
+    time.sleep(0.1)
+    meter.handle(1)
+    meter.handle(2)
+    assert (meter.calls.numbers, meter.calls.timed, stops) == ([0, 1, 2], 1, [True])
+    assert meter.calls.seconds >= 0.1
+
+
+def test_the_ratios_are_of_medians() -> None:
+    rates = {
+        "keyed/pgbaton": [100, 6000, 7000],
+        "plain/pgqueuer": [2000, 3000, 9000],
+        "20ms/pgbaton": [450],
+        "100ms/pgbaton": [90],
+        "100ms/pgqueuer": [1800],
+    }
+    text = markdown({name: [Figures(r, 1, 2) for r in runs] for name, runs in rates.items()})
+    assert "| keyed/pgbaton | defaults | 6,000 | 100 to 7,000 | 2.00 of PgQueuer | 1 | 2 |" in text
+    assert "| 0.90 of capacity ÷ 20 ms |" in text
+    assert "| 0.05 of PgQueuer, 0.90 of capacity ÷ 100 ms |" in text
+
+
+def test_our_cells_run_and_pass_their_checks(capsys: pytest.CaptureFixture[str]) -> None:
+    names = ["plain/pgbaton-task", "plain/pgbaton-singly", "one-key/pgbaton"]
+    cells = f"^({'|'.join(names)})$"
+    assert compare.main(["--cells", cells, "--runs", "1", "--scale", "0.01"]) == 0
+    output = capsys.readouterr().out
+    assert [name for name in names if f"| {name} |" not in output] == []
+
+
+def test_the_cost_of_keys_is_compared_with_no_key(capsys: pytest.CaptureFixture[str]) -> None:
+    assert keyed_cost.main(["--only", "^key batches", "--runs", "1", "--scale", "0.1"]) == 0
+    rows = [line.split(" | ") for line in capsys.readouterr().out.splitlines() if "batches" in line]
+    plain, keyed = rows
+    assert (plain[1], plain[3], keyed[1]) == ("no key", "1.00", "in turn")
+    assert float(keyed[2].replace(",", "")) > 0
