@@ -31,6 +31,25 @@ async def until_stopped(worker: Worker, stop: Any) -> None:
 # Several workers, one job each at a time
 
 
+class Stopwatch:
+    """Counts no-op jobs and tells their rate from the first to the last."""
+
+    def __init__(self, jobs: int) -> None:
+        self._jobs = jobs
+        self._times: list[float] = []
+        self.done = asyncio.Event()
+
+    def tick(self) -> None:
+        self._times.append(time.perf_counter())
+        if len(self._times) == self._jobs:
+            self.done.set()
+
+    @property
+    def per_second(self) -> float:
+        assert len(self._times) == self._jobs
+        return (self._jobs - 1) / (self._times[-1] - self._times[0])
+
+
 async def _rate_of_several(dsn: str, queue: str, workers: int, jobs: int, seconds: float) -> float:
     watch = Stopwatch(jobs)
     several = [Worker(dsn, worker_id=f"worker {n}", capacity=1) for n in range(workers)]
