@@ -1,4 +1,4 @@
-# Every command of the project; `make help` lists them.
+# Every command of the project; `make help` lists the main ones.
 
 PYTHON ?= python3
 PG_CONFIG ?= pg_config
@@ -28,19 +28,23 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 .NOTPARALLEL:
-.PHONY: help build install lint fmt sync test test-integration test-behaviour tier-sql tier-python \
+.PHONY: help help-all build install lint fmt sync test test-integration test-behaviour tier-sql tier-python \
 	test-sql test-majors test-python test-slow test-spark \
 	test-spark-oldest test-spark-versions \
 	coverage check check-rest check-tests \
 	demo demo-smoke example-webhooks db bench bench-peers bench-workers bench-spark dist dist-release docs freeze tools profiler clean
 
-help: ## list the targets
+# In a target's line, two hashes start a description for `help`, and three one for `help-all`.
+help: ## list the main targets; help-all lists every one
+	@sed -n 's/^\([a-z-]*\):.* ## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 20
+
+help-all:
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 24
 
-build: ## make install.sql and the extension files in build/
+build: ### make install.sql and the extension files in build/
 	@$(PYTHON) python/pgbaton/_assemble.py build
 
-install: build ## install the extension files into the server of PG_CONFIG (PGXS)
+install: build ### install the extension files into the server of PG_CONFIG (PGXS)
 	@command -v $(PG_CONFIG) >/dev/null || { echo "make install needs pg_config: install" \
 		"postgresql-client or set PG_CONFIG" >&2; exit 1; }
 	@$(MAKE) --no-print-directory -f sql/pgxs.mk install \
@@ -65,16 +69,16 @@ fmt: $(VENV)/.dev ## format Python and the SQL outside function bodies
 	$(VENV)/bin/ruff format .
 	$(VENV)/bin/sqlfluff fix --processes 0 $(LINTED_SQL)
 
-sync: $(VENV)/.dev ## write the client without async from the one with it
+sync: $(VENV)/.dev ### write the client without async from the one with it
 	$(PY) python/make_sync.py
 
 # The mark `slow` moves a test from the fast tier to the integration tier.
 run_tier = $(MAKE) --no-print-directory --keep-going tier-sql tier-python TIER_FLAGS="--tier=$(1) $(2)" TIER=$(1)
 
-test: tools $(VENV)/.dev ## run the fast tests, which use every public function, command and route
+test: $(VENV)/.dev ## run the fast tests, which use every public function, command and route
 	@$(call timed,test,$(call run_tier,fast,--check-usage))
 
-test-integration: tools $(VENV)/.dev build/node build/axe ## run the other tests, except those of Spark and of proof
+test-integration: tools $(VENV)/.dev build/node build/axe ## run the tests marked slow
 	@$(call timed,test-integration,$(call run_tier,integration))
 
 tier-sql: build
@@ -87,21 +91,21 @@ tier-python:
 test-behaviour: tools $(VENV)/.dev build/node ## run an earlier commit's tests and examples against this code
 	@$(call timed,test-behaviour,$(PY) python/tests/helpers/behaviour.py -n $(TEST_PROCESSES) $(BEHAVIOUR_FLAGS) $(TEST_FLAGS))
 
-test-sql: $(VENV)/.dev build ## run the pgTAP files on the newest PostgreSQL here, and a sample on the others
+test-sql: $(VENV)/.dev build ### run the pgTAP files on the newest PostgreSQL here, and a sample on the others
 	@$(call timed,test-sql,$(PY) pgtap/run.py $(SAMPLE) $(TEST_FLAGS))
 
 # test-sql covers the oldest and the newest supported major.
-test-majors: $(VENV)/.dev build build/postgresql-16 build/postgresql-17 ## the pgTAP files on those in between
+test-majors: $(VENV)/.dev build build/postgresql-16 build/postgresql-17 ### the pgTAP files on those in between
 	@$(call timed,test-majors,$(PY) pgtap/run.py $(addprefix --bindir $(CURDIR)/build/postgresql-,16/bin 17/bin))
 
-coverage: $(VENV)/.dev build profiler ## statement coverage of the PL/pgSQL functions
+coverage: $(VENV)/.dev build profiler ### statement coverage of the PL/pgSQL functions
 	@$(call timed,coverage,$(PY) pgtap/coverage.py)
 
-test-python: tools $(VENV)/.dev build/node ## run pytest without the slow and Spark tests
+test-python: $(VENV)/.dev ### run pytest without the slow and Spark tests
 	@$(call timed,test-python,$(PYTEST) -m "not (slow or spark or proof)" --ignore=python/tests/spark \
 		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-python.xml)
 
-test-slow: tools $(VENV)/.dev build/node build/axe ## run the browser, packaging and high-volume tests
+test-slow: tools $(VENV)/.dev build/node build/axe ### run the pytest tests marked slow
 	@$(call timed,test-slow,$(PYTEST) -m "slow and not proof" --ignore=python/tests/spark \
 		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-slow.xml)
 
@@ -118,16 +122,16 @@ on_pyspark = PYTHONPATH=$(CURDIR)/$(VENV)/pyspark-$(1) $(PYTEST) python/tests/sp
 EXECUTOR_KILLS := python/tests/spark/test_exactly_once.py python/tests/spark/test_row_types.py \
 	-k "test_versions or test_row_types or executor_killed"
 
-test-spark-oldest: $(VENV)/.dev $(VENV)/.demo $(VENV)/pyspark-$(firstword $(OLDER_PYSPARKS)) ## the short Spark suite on PySpark 3.5
+test-spark-oldest: $(VENV)/.dev $(VENV)/.demo $(VENV)/pyspark-$(firstword $(OLDER_PYSPARKS)) ### the short Spark suite on PySpark 3.5
 	@$(call timed,test-spark-oldest,$(call on_pyspark,$(firstword $(OLDER_PYSPARKS))))
 
-test-spark-versions: $(VENV)/.dev $(VENV)/.demo $(OLDER_PYSPARKS:%=$(VENV)/pyspark-%) ## the same, with executor kills, on four versions
+test-spark-versions: $(VENV)/.dev $(VENV)/.demo $(OLDER_PYSPARKS:%=$(VENV)/pyspark-%) ### the same, with executor kills, on four versions
 	$(foreach version,$(OLDER_PYSPARKS) installed,$(call on_pyspark,$(version),$(EXECUTOR_KILLS)) &&) true
 
 check: ## everything CI runs; a test that cannot run here fails
 	@$(call timed,check,$(MAKE) --no-print-directory profiler test check-rest TEST_FLAGS=--no-skips)
 
-check-rest: ## what CI runs after `make test`: lint, the other tests (Spark's sampled) and a short demo
+check-rest: ### what CI runs after `make test`: lint, the other tests (Spark's sampled) and a short demo
 	@$(MAKE) --no-print-directory --keep-going lint check-tests
 
 # The two tiers run every current test, so the earlier commit adds only those that differ.
@@ -138,25 +142,25 @@ check-tests:
 demo: $(VENV)/.demo ## push 336,776 flights through Spark and the queue, in order per aircraft
 	@$(call timed,demo,$(VENV)/bin/pgbaton demo --out build/demo)
 
-demo-smoke: $(VENV)/.demo ## the demo on 10,000 flights
+demo-smoke: $(VENV)/.demo ### the demo on 10,000 flights
 	$(VENV)/bin/pgbaton demo --sample 10000 --out build/demo
 
-example-webhooks: $(VENV)/.embedded ## deliver webhooks in order to receivers that fail
+example-webhooks: $(VENV)/.embedded ### deliver webhooks in order to receivers that fail
 	$(PY) examples/ordered_webhooks.py
 
 db: $(VENV)/.embedded ## start the embedded database with this build in it, print its DSN
 	@$(VENV)/bin/pgbaton db start
 
-bench: $(VENV)/.bench ## measure, one JSON line per workload
+bench: $(VENV)/.bench ### measure, one JSON line per workload
 	$(PY) -m bench.run
 
-bench-peers: $(VENV)/.bench build/peers ## measure beside other queues, print tables (an hour or more)
+bench-peers: $(VENV)/.bench build/peers ### measure beside other queues, print tables (an hour or more)
 	$(PY) -m bench.peers.compare $(BENCH_ARGS)
 
-bench-workers: $(VENV)/.bench build/peers ## measure real workers beside those of other queues, print tables
+bench-workers: $(VENV)/.bench build/peers ### measure real workers beside those of other queues, print tables
 	$(PY) -m bench.real_workers.compare $(BENCH_ARGS)
 
-bench-spark: $(VENV)/.demo ## measure Spark's writes, reads and processing beside their baselines, print tables
+bench-spark: $(VENV)/.demo ### measure Spark's writes, reads and processing beside their baselines, print tables
 	$(PY) -m bench.spark.write_and_read
 	$(PY) -m bench.spark.process
 
@@ -169,13 +173,13 @@ docs: $(VENV)/.docs ## write the generated pages of docs/, build the site in bui
 	$(PY) python/docs/idea_picture.py
 	NO_MKDOCS_2_WARNING=1 $(PY) -m mkdocs build --strict
 
-dist: $(VENV)/.dev ## make wheel, sdist and the archive for PGXN in dist/, and look at them
+dist: $(VENV)/.dev ### make wheel, sdist and the archive for PGXN in dist/, and look at them
 	$(PY) python/dist.py
 
-dist-release: $(VENV)/.dev ## the same for a release: refuses what is unfinished (docs/release.md)
+dist-release: $(VENV)/.dev ### the same for a release: refuses what is unfinished (docs/release.md)
 	$(PY) python/dist.py --release
 
-freeze: ## keep this state as the release it becomes, for the upgrade tests
+freeze: ### keep this state as the release it becomes, for the upgrade tests
 	@$(PYTHON) migrations/freeze.py
 
 clean: ## remove everything that was built; stop the embedded database, keep its data

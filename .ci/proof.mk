@@ -20,49 +20,49 @@ PLANS := plans
 HISTORIES := faults history properties
 WORKERS := worker_matrix
 
-proof: ## run all parts below and sum them up (takes hours)
+proof: ### run all parts below and sum them up (takes hours)
 	@rm -rf build/junit build/junit-*.xml build/behaviour
 	@$(call timed,proof,$(MAKE) --no-print-directory --keep-going $(PROOF_PARTS) proof-summary)
 
-proof-sql: profiler ## every pgTAP file, unsampled, on each installed PostgreSQL
+proof-sql: profiler ### every pgTAP file, unsampled, on each installed PostgreSQL
 	@$(MAKE) --no-print-directory test-sql SAMPLE=
 
-proof-majors: test-majors ## the same on PostgreSQL 16 and 17
+proof-majors: test-majors ### the same on PostgreSQL 16 and 17
 
 proof-pairs: proof-pairs-snapshots proof-pairs-waits
 
-proof-pairs-snapshots: $(PROOF_NEEDS) ## all pairs of writing calls, the second on an older snapshot
+proof-pairs-snapshots: $(PROOF_NEEDS) ### all pairs of writing calls, the second on an older snapshot
 	@$(call proof_pytest,python/tests/matrices/test_all_pairs_snapshots.py --dist=load)
 
-proof-pairs-waits: $(PROOF_NEEDS) ## all pairs of writing calls, the second before the first commits
+proof-pairs-waits: $(PROOF_NEEDS) ### all pairs of writing calls, the second before the first commits
 	@$(call proof_pytest,python/tests/matrices/test_all_pairs_waits.py --dist=load)
 
-proof-races: $(PROOF_NEEDS) ## races and the other matrices
+proof-races: $(PROOF_NEEDS) ### races and the other matrices
 	@$(call proof_pytest,$(call in_tests,$(RACES)) $(call without,$(PAIRS)))
 
-proof-pitfalls: $(PROOF_NEEDS) ## plans on large tables
+proof-pitfalls: $(PROOF_NEEDS) ### plans on large tables
 	@$(call proof_pytest,$(call in_tests,$(PLANS)) $(call without,$(FLAT)))
 
 # Each case has its own database, so the cases of this one file can be distributed.
-proof-flat: $(PROOF_NEEDS) ## the cost of calls under an old snapshot
+proof-flat: $(PROOF_NEEDS) ### the cost of calls under an old snapshot
 	@$(call proof_pytest,$(call in_tests,$(FLAT)) --dist=load)
 
-proof-flat-maintenance: $(PROOF_NEEDS) ## only the maintenance case of proof-flat
+proof-flat-maintenance: $(PROOF_NEEDS) ### only the maintenance case of proof-flat
 	@$(call proof_pytest,$(call in_tests,$(FLAT)) -k maintenance)
 
-proof-histories: $(PROOF_NEEDS) ## crashes, random histories and planted faults
+proof-histories: $(PROOF_NEEDS) ### crashes, random histories and planted faults
 	@$(call proof_pytest,$(call in_tests,$(HISTORIES)))
 
 # One process runs the cases of the matrix side by side.
-proof-workers: $(PROOF_NEEDS) ## every mode of the worker against stalls, outages, kills, pauses and deployments
+proof-workers: $(PROOF_NEEDS) ### every mode of the worker against stalls, outages, kills, pauses and deployments
 	@$(call proof_pytest,$(call in_tests,$(WORKERS)))
 
-proof-rest: $(PROOF_NEEDS) ## every other pytest case, except Spark's
+proof-rest: $(PROOF_NEEDS) ### every other pytest case, except Spark's
 	@$(call proof_pytest,python/tests $(call without,$(RACES) $(PLANS) $(HISTORIES) $(WORKERS) spark))
 
-proof-coverage: coverage ## statement coverage
+proof-coverage: coverage ### statement coverage
 
-proof-summary: $(VENV)/.dev ## count the passed and failed tests of the parts that ran
+proof-summary: $(VENV)/.dev ### count the passed and failed tests of the parts that ran
 	@$(PY) .ci/total.py
 
 # All pytest parts in one run.

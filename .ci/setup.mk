@@ -93,7 +93,7 @@ build/postgresql-%: | $(VENV)/.embedded
 UPGRADE ?= --upgrade
 uv_compile = $(VENV)/bin/uv pip compile --quiet --no-header --no-annotate
 
-lock: $(PY) ## refresh the locked Python and npm versions; UPGRADE= keeps those that still fit
+lock: $(PY) ### refresh the locked Python and npm versions; UPGRADE= keeps those that still fit
 	@$(pip) uv
 	$(uv_compile) pyproject.toml --all-extras --group build --universal --python-version 3.11 $(UPGRADE) -o $(LOCK)
 	for folder in .ci/npm/*; do (cd $$folder && npm $(if $(filter --upgrade,$(UPGRADE)),update,install) \
@@ -107,7 +107,7 @@ LOWEST_TESTS ?= client/test_client.py client/test_async_client.py cli/test_comma
 LOWEST_TOOLS := attrs httpx hypothesis playwright promql-parser psutil pydantic pytest \
 	pytest-timeout pytest-xdist pyyaml structlog
 
-test-lowest: tools $(VENV)/.dev ## run a focused set of tests with the lowest versions that pgbaton allows
+test-lowest: tools $(VENV)/.dev ### run a focused set of tests with the lowest versions that pgbaton allows
 	@$(pip) uv
 	$(VENV)/bin/uv venv --quiet --clear --python $(PY) build/lowest
 	$(VENV)/bin/uv pip install --quiet --python build/lowest --resolution lowest-direct -r pyproject.toml \
@@ -125,7 +125,7 @@ PYTHONS_TOOLS := attrs click hypothesis opentelemetry-sdk psutil pydantic pytest
 # On 3.14 Hypothesis warns about its own random generator.
 PYTHONS_FLAGS := -m "not proof" -W 'ignore:It looks like `register_random`'
 
-test-pythons: $(VENV)/.embedded $(PYTHONS:%=build/python-%/.ready) ## run a focused set of tests on Python 3.11 to 3.14
+test-pythons: $(VENV)/.embedded $(PYTHONS:%=build/python-%/.ready) ### run a focused set of tests on Python 3.11 to 3.14
 	@status=0; for version in $(PYTHONS); do echo "Python $$version"; build/python-$$version/bin/python -m pytest -q \
 		$(PYTHONS_FLAGS) $(TEST_FLAGS) $(addprefix python/tests/,$(PYTHONS_TESTS)) || status=1; done; exit $$status
 

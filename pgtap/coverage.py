@@ -46,7 +46,8 @@ from ({profiled.STATEMENTS}) as r;
 SEVERAL_SESSIONS = ("python/tests/queue", "python/tests/security")
 # It counts blocks, and the profiler reads some.
 LEFT_OUT = (
-    "python/tests/queue/notifications/test_notification_cost.py::test_what_fifty_sleepers_cost"
+    "python/tests/queue/notifications/test_notification_cost.py"
+    "::test_the_cost_of_fifty_idle_workers"
 )
 
 
@@ -103,7 +104,7 @@ def find_bindir() -> embedded.Bindir:
 def count_several_sessions(bindir: embedded.Bindir, jobs: int, counts: Counts) -> None:
     """Runs the tests of SEVERAL_SESSIONS under the profiler.
 
-    It costs time and reads, so a test that bounds those may fail here: `make test-python` judges.
+    It costs time and reads, so a test that bounds those may fail here: the normal run decides.
     """
     with tempfile.TemporaryDirectory(prefix="pgbaton-profile-") as folder:
         surroundings = {

@@ -17,8 +17,8 @@ def database(dsn: str) -> dict[str, Any]:
     names = {"NAME": "dbname", "USER": "user", "PASSWORD": "password", "HOST": "host"}
     return {
         "ENGINE": "django.db.backends.postgresql",
-        "PORT": part["port"],
-        **{name: part[ours] for name, ours in names.items()},
+        "PORT": part.get("port", ""),
+        **{name: part.get(ours, "") for name, ours in names.items()},
     }
 
 

@@ -12,6 +12,9 @@ import pytest
 
 from pgbaton import Client
 
+pytestmark = pytest.mark.slow
+
+
 Shop = psycopg.Connection[Any]
 JOBS = "/admin/pgbaton/job/"
 
@@ -70,7 +73,7 @@ def test_jobs_are_listed_and_found(browser: Any, shop: Shop) -> None:
     assert failed[-1].startswith("no such street")
 
 
-def test_pages(browser: Any, shop: Shop) -> None:
+def test_the_job_list_is_paginated(browser: Any, shop: Shop) -> None:
     ids = Client(connection=shop).enqueue_batch("mail", range(150))
     first = text_of(browser.get(f"{JOBS}?queue=mail"))
     [following] = re.findall(r'<a href="(\?[^"]*)">Earlier', first)
@@ -79,7 +82,7 @@ def test_pages(browser: Any, shop: Shop) -> None:
     assert [int(row[0]) for row in rows(first) + rows(last)] == ids[::-1]
 
 
-def test_what_is_refused_is_said(browser: Any, shop: Shop) -> None:
+def test_a_refused_search_shows_its_error(browser: Any, shop: Shop) -> None:
     from django.contrib.auth.models import User
 
     page = text_of(browser.get(f"{JOBS}?state=asleep"))
@@ -88,7 +91,7 @@ def test_what_is_refused_is_said(browser: Any, shop: Shop) -> None:
     assert User.objects.count() == 1
 
 
-def test_nobody_else_looks_and_nobody_changes(browser: Any, shop: Shop) -> None:
+def test_the_list_needs_permission_and_is_read_only(browser: Any, shop: Shop) -> None:
     from django.contrib.auth.models import Permission, User
 
     job_id = Client(connection=shop).enqueue_job("mail")

@@ -40,7 +40,7 @@ def other(site: str, empty_dsn: str) -> Any:
     del connections.settings["other"]
 
 
-def test_migrate_installs_and_goes_on_after_an_install(other: Any) -> None:
+def test_migrate_installs_and_continues_after_an_install(other: Any) -> None:
     from django.core.management import call_command
 
     call_command("migrate", database="other", verbosity=0)
@@ -86,7 +86,7 @@ def test_migrate_reports_a_newer_database_and_leaves_it(other, capsys):
     assert installed(other.connection).version == "99.0.0"
 
 
-def test_it_is_not_undone(other: Any) -> None:
+def test_the_migration_cannot_be_reversed(other: Any) -> None:
     from django.core.management import call_command
     from django.db.migrations.exceptions import IrreversibleError
 
@@ -96,7 +96,7 @@ def test_it_is_not_undone(other: Any) -> None:
     assert installed(other.connection) is not None
 
 
-def test_a_router_may_keep_it_out(other: Any) -> None:
+def test_a_database_router_can_prevent_installation(other: Any) -> None:
     from django.core.management import call_command
     from django.test import override_settings
 
@@ -110,7 +110,7 @@ def test_a_router_may_keep_it_out(other: Any) -> None:
     assert installed(other.connection) is None
 
 
-def test_no_model_is_out_of_step(site: str) -> None:
+def test_models_need_no_new_migration(site: str) -> None:
     from django.core.management import call_command
 
     call_command("makemigrations", "pgbaton", check=True, dry_run=True, verbosity=0)
@@ -128,7 +128,7 @@ def test_queues_are_as_the_settings_say(shop: Shop) -> None:
     assert rows[2][2] == 2
 
 
-def test_checks(site: str) -> None:
+def test_system_checks_report_bad_settings(site: str) -> None:
     from django.core.checks import run_checks
     from django.test import override_settings
 
@@ -189,7 +189,7 @@ def test_a_client_on_the_connection_of_the_thread(shop: Shop) -> None:
         client("none")
 
 
-def test_in_a_forked_process(shop: Shop) -> None:
+def test_enqueueing_works_in_a_forked_process(shop: Shop) -> None:
     """As in a server that loads the application before it forks: Django's connections are closed
     there, and a client is made for each call."""
     import os

@@ -12,7 +12,7 @@ from internals import age_schedules, age_stopped_workers
 
 from pgbaton import Client, Fail, UnknownQueue
 
-pytestmark = pytest.mark.usefixtures("shop")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shop")]
 
 
 def burst(**options):

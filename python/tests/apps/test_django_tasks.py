@@ -71,7 +71,7 @@ def test_priority_and_run_after(priority: int, shop: Shop) -> None:
     [{"priority": 101}, {"priority": -101}, {"priority": 1.5}, {"queue_name": "none"}],
     ids=str,
 )
-def test_what_django_refuses(options: dict[str, Any], shop: Shop) -> None:
+def test_tasks_that_django_rejects_are_refused(options: dict[str, Any], shop: Shop) -> None:
     from shop.tasks import add
 
     with pytest.raises(Exception, match=r"priority must be|is not valid for backend"):
@@ -81,7 +81,7 @@ def test_what_django_refuses(options: dict[str, Any], shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("argument", [object(), datetime.now, {1, 2}, b"\xff"])
-def test_arguments_that_json_has_not_are_refused_at_once(argument: Any, shop: Shop) -> None:
+def test_non_json_arguments_are_refused_at_once(argument: Any, shop: Shop) -> None:
     from shop.tasks import add
 
     with pytest.raises((TypeError, ValueError), match="Unsupported"):
@@ -91,7 +91,7 @@ def test_arguments_that_json_has_not_are_refused_at_once(argument: Any, shop: Sh
 
 @pytest.mark.parametrize("levels", [1, 2])
 @pytest.mark.parametrize("ending", ["commit", "rollback outer", "rollback inner"])
-def test_a_job_belongs_to_the_block(ending: str, levels: int, shop: Shop) -> None:
+def test_a_job_commits_with_its_atomic_block(ending: str, levels: int, shop: Shop) -> None:
     from django.db import transaction
     from shop.models import Order
     from shop.tasks import note
@@ -121,7 +121,7 @@ def test_a_job_belongs_to_the_block(ending: str, levels: int, shop: Shop) -> Non
         assert kept == (0, 0)
 
 
-def test_outside_a_block_it_is_there_at_once(shop: Shop) -> None:
+def test_outside_an_atomic_block_a_job_commits_at_once(shop: Shop) -> None:
     from shop.tasks import add
 
     add.enqueue(1)
@@ -138,7 +138,7 @@ def test_on_commit_works_too(shop: Shop) -> None:
     assert job_count(shop) == 1
 
 
-def test_without_autocommit(shop: Shop) -> None:
+def test_enqueueing_without_autocommit(shop: Shop) -> None:
     from django.db import transaction
     from shop.tasks import add
 
@@ -173,6 +173,7 @@ def test_a_result_that_does_not_exist_without_autocommit(shop: Shop) -> None:
     assert Order.objects.count() == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("health_checks", [False, True])
 def test_a_connection_that_was_lost_is_opened_again(
     health_checks: bool, shop: Shop, monkeypatch: pytest.MonkeyPatch
@@ -219,7 +220,7 @@ def test_where_a_test_may_not_query_it_may_not_enqueue(shop: Shop) -> None:
     assert job_count(shop) == 1
 
 
-def test_a_refused_enqueue_spoils_the_block_as_an_error_of_the_orm_does(shop: Shop) -> None:
+def test_a_refused_enqueue_breaks_the_atomic_block_like_an_orm_error(shop: Shop) -> None:
     from django.db import transaction
     from shop.models import Order
     from shop.tasks import add
@@ -245,6 +246,7 @@ def test_a_refused_enqueue_spoils_the_block_as_an_error_of_the_orm_does(shop: Sh
         shop.execute("select pgbaton.create_queue('default')")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("in_block", [False, True])
 @pytest.mark.parametrize(
     "id", [17, None, "", "x", "-1", "1.5", "123456789", "9" * 18, "9" * 30, "٣"]
@@ -283,7 +285,7 @@ def test_the_result_of_another_task_and_of_no_task(shop: Shop) -> None:
                 add.get_result(str(id))
 
 
-def test_signals(shop: Shop) -> None:
+def test_django_signals_are_sent(shop: Shop) -> None:
     from shop.tasks import add
 
     from pgbaton.django._framework import task_enqueued
@@ -350,7 +352,9 @@ def test_a_dedup_id_is_made_of_the_arguments(shop: Shop) -> None:
         (lambda order_id: None, None),
     ],
 )
-def test_what_keys_and_ids_are_made_of(field: str, key: Any, made: str | None, shop: Shop) -> None:
+def test_values_accepted_as_keys_and_dedup_ids(
+    field: str, key: Any, made: str | None, shop: Shop
+) -> None:
     from shop.tasks import remind
 
     given = {"dedup_id": "1", field: key}
@@ -377,14 +381,14 @@ def test_a_key_that_cannot_be_made_is_refused_at_once(
 
 @pytest.mark.parametrize("field", ["singleton_key", "dedup_id"])
 @pytest.mark.parametrize("made", [1.5, True, [7], object()])
-def test_a_key_is_no_text_of_just_anything(field: str, made: Any, shop: Shop) -> None:
+def test_a_key_function_must_return_a_string(field: str, made: Any, shop: Shop) -> None:
     from shop.tasks import remind
 
     with pytest.raises(BadArguments, match=f"the {field} of remind is .*: return a string"):
         remind.using(**{field: lambda order_id: made}).enqueue(7)
 
 
-def test_a_text_is_no_list_of_tags(site: str) -> None:
+def test_a_string_is_refused_as_a_list_of_tags(site: str) -> None:
     from shop.tasks import remind
 
     from pgbaton.django.tasks import task
@@ -406,7 +410,7 @@ def test_options_of_pgbaton_do_no_harm_with_another_backend(shop: Shop) -> None:
     assert job_count(shop) == 0
 
 
-def test_one_round_trip(shop: Shop, tmp_path: Any) -> None:
+def test_enqueueing_takes_one_round_trip(shop: Shop, tmp_path: Any) -> None:
     import re
 
     from django.db import connection, transaction

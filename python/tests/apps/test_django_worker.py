@@ -32,7 +32,7 @@ def in_test_case(shop: Shop) -> Any:
         transaction.set_rollback(True)
 
 
-def test_what_is_due_runs_within_a_test_case(in_test_case: None, shop: Shop) -> None:
+def test_due_tasks_run_within_a_test_case(in_test_case: None, shop: Shop) -> None:
     from shop.models import Order
     from shop.tasks import add, add_async, attempt, note, note_async
 
@@ -58,6 +58,7 @@ def test_what_is_due_runs_within_a_test_case(in_test_case: None, shop: Shop) -> 
     assert shop.execute("select count(*) from pgbaton.jobs").fetchone() == (0,)
 
 
+@pytest.mark.slow
 def test_a_task_that_fails(in_test_case: None) -> None:
     from shop.models import Order
     from shop.tasks import NoFunds, attempt, fail, note
@@ -108,7 +109,7 @@ def test_whatever_a_task_raises_ends_its_attempt(kind: str, said: str, in_test_c
     assert issubclass(result.errors[0].exception_class, BaseException)
 
 
-def test_a_job_has_no_function_called_that_is_no_task(in_test_case: None) -> None:
+def test_a_job_cannot_call_a_function_that_is_not_a_task(in_test_case: None) -> None:
     from pgbaton.django import client
     from pgbaton.django.testing import run_tasks
 
@@ -161,7 +162,9 @@ def test_assert_task_enqueued(in_test_case: None) -> None:
     assert '+       "b": 2' in str(caught.value)
 
 
-def test_the_worker_runs_them(shop: Shop, caplog: pytest.LogCaptureFixture, site: str) -> None:
+def test_the_worker_command_runs_tasks(
+    shop: Shop, caplog: pytest.LogCaptureFixture, site: str
+) -> None:
     from shop.models import Order
     from shop.tasks import add_async, attempt, fail, note, note_async, ship
 
@@ -285,6 +288,7 @@ def test_without_pgbaton_the_advice_is_djangos(
     connection.close()
 
 
+@pytest.mark.slow
 def test_the_worker_has_the_role_that_django_assumes(
     shop: Shop, site: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -318,6 +322,7 @@ def tasks_with(**options: Any) -> Any:
     return {"default": {**default, "OPTIONS": {**default["OPTIONS"], **options}}}
 
 
+@pytest.mark.slow
 def test_the_project_prepares_the_worker(in_test_case: None) -> None:
     from django.core.checks import run_checks
     from django.test import override_settings
@@ -345,7 +350,7 @@ def test_the_project_prepares_the_worker(in_test_case: None) -> None:
         (17, "is 17: pass a function"),
     ],
 )
-def test_what_cannot_prepare_a_worker(worker: Any, said: str, site: str) -> None:
+def test_a_bad_worker_setup_function_is_refused(worker: Any, said: str, site: str) -> None:
     from django.core.management import CommandError, call_command
     from django.test import override_settings
 
@@ -356,6 +361,7 @@ def test_what_cannot_prepare_a_worker(worker: Any, said: str, site: str) -> None
         call_command("pgbaton_worker", burst=True)
 
 
+@pytest.mark.slow
 def test_a_queue_that_is_missing(shop: Shop) -> None:
     from django.core.management import CommandError, call_command
 
@@ -367,6 +373,7 @@ def test_a_queue_that_is_missing(shop: Shop) -> None:
         assert "mail" in {queue.queue for queue in client.list_queues()}
 
 
+@pytest.mark.slow
 def test_a_worker_that_has_ended_leaves_no_connection(
     shop: Shop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -392,7 +399,8 @@ def test_a_worker_that_has_ended_leaves_no_connection(
     until(lambda: others() <= before)
 
 
-def test_a_burst(shop: Shop) -> None:
+@pytest.mark.slow
+def test_the_worker_command_in_burst_mode(shop: Shop) -> None:
     from django.core.management import CommandError, call_command
     from shop.tasks import add, fail
 

@@ -17,8 +17,8 @@ from time import monotonic, sleep
 
 import httpx
 import pytest
+from dsns import url
 from ports import free_port
-from test_joined_connections import url
 
 from pgbaton import Client, _assemble
 
@@ -176,7 +176,9 @@ def answers(address: str) -> bool:
     return True
 
 
-def test_sqlalchemy(follow: Callable[..., Shell], wheel: Path, tmp_path: Path) -> None:
+def test_the_sqlalchemy_example_runs(
+    follow: Callable[..., Shell], wheel: Path, tmp_path: Path
+) -> None:
     shell = follow(commands_of("sqlalchemy.md"), ROOT)
     setup, order, work = shell.commands
     shell.run(setup)
@@ -193,7 +195,7 @@ def test_sqlalchemy(follow: Callable[..., Shell], wheel: Path, tmp_path: Path) -
     assert "4 passed" in Shell([], tmp_path, shell.environment).run("pytest -q -W error")
 
 
-def test_fastapi(follow: Callable[..., Shell]) -> None:
+def test_the_fastapi_example_runs(follow: Callable[..., Shell]) -> None:
     shell = follow(commands_of("fastapi.md"), ROOT)
     setup, serve, work = shell.commands
     shell.run(setup)
@@ -217,7 +219,7 @@ def test_fastapi(follow: Callable[..., Shell]) -> None:
         )
 
 
-def test_flask(follow: Callable[..., Shell]) -> None:
+def test_the_flask_example_runs(follow: Callable[..., Shell]) -> None:
     shell = follow(commands_of("flask.md"), ROOT)
     setup, serve, work = shell.commands
     shell.run(setup)
@@ -235,7 +237,7 @@ def test_flask(follow: Callable[..., Shell]) -> None:
         assert MAIL in worker.read_text()
 
 
-def test_django(follow: Callable[..., Shell]) -> None:
+def test_the_django_example_runs(follow: Callable[..., Shell]) -> None:
     shell = follow(commands_of("django.md"), SHOP)
     migrate, serve, work = shell.commands
     assert "no issues" in shell.run("python manage.py check")
@@ -257,7 +259,7 @@ def test_django(follow: Callable[..., Shell]) -> None:
             until(lambda: client.queue_stats("parcels")[0].completed == 2, worker)
 
 
-def test_webhooks(follow: Callable[..., Shell]) -> None:
+def test_the_webhooks_example_runs(follow: Callable[..., Shell]) -> None:
     shell = follow(commands_in("ordered_webhooks.py"), ROOT)
     [command] = shell.commands
     assert re.search(r"order violations +0\n", shell.run(command))
@@ -265,7 +267,7 @@ def test_webhooks(follow: Callable[..., Shell]) -> None:
 
 @pytest.mark.proof  # a gigabyte to install
 @pytest.mark.timeout(900)
-def test_spark(follow: Callable[..., Shell], tmp_path: Path) -> None:
+def test_the_spark_example(follow: Callable[..., Shell], tmp_path: Path) -> None:
     shutil.copytree(EXAMPLES, tmp_path / "examples")
     names = ("flights_pipeline.py", "streaming_orders.py")
     flights, orders = (commands_in(name).splitlines() for name in names)

@@ -12,8 +12,8 @@ from typing import Any
 import asyncpg
 import psycopg
 import pytest
+from dsns import url
 from invariants import empty
-from psycopg.conninfo import conninfo_to_dict
 from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
@@ -33,14 +33,6 @@ from pgbaton._client import drivers
 
 LATER = datetime(2031, 2, 3, 4, 5, 6, 789000, tzinfo=UTC)
 AWKWARD = {"text": "a:b %s $1 {\"}' \\ ü €", "list": [1, None, 2.5, True, {"x": []}], "big": 10**30}
-
-
-def url(dsn: str, driver: str = "") -> str:
-    part = conninfo_to_dict(dsn)
-    return (
-        f"postgresql{driver}://{part['user']}:{part['password']}@{part['host']}:{part['port']}"
-        f"/{part['dbname']}"
-    )
 
 
 @pytest.fixture
@@ -165,6 +157,7 @@ def test_a_job_is_there_exactly_if_the_transaction_commits(
         assert jobs[0].headers == {"h": "ü"}
 
 
+@pytest.mark.slow
 @every_way
 def test_results_are_those_of_psycopg(over: Any, dsn: str, admin: Client) -> None:
     async def work(client: AsyncClient) -> None:
@@ -225,6 +218,7 @@ def test_results_are_those_of_psycopg(over: Any, dsn: str, admin: Client) -> Non
     assert [stat.total for stat in seen["stats"]] == [by_name[s.queue].total for s in seen["stats"]]
 
 
+@pytest.mark.slow
 @every_way
 def test_errors_are_those_of_psycopg(over: Any, dsn: str, admin: Client) -> None:
     refused: dict[str, BaseException] = {}
@@ -260,8 +254,9 @@ def test_errors_are_those_of_psycopg(over: Any, dsn: str, admin: Client) -> None
     asyncio.run(all_of_them())
 
 
+@pytest.mark.slow
 @every_way
-def test_after_an_error_in_a_savepoint_the_transaction_goes_on(
+def test_after_an_error_in_a_savepoint_the_transaction_continues(
     over: Any, dsn: str, admin: Client
 ) -> None:
     async def work(client: AsyncClient) -> None:
@@ -287,6 +282,7 @@ def test_after_an_error_in_a_savepoint_the_transaction_goes_on(
     assert {job.payload for job in admin.claim_job_batch("w", ["q"])} == {"before", "after"}
 
 
+@pytest.mark.slow
 @every_way
 def test_a_database_without_pgbaton_says_what_to_run(over: Any, empty_dsn: str) -> None:
     async def work(client: AsyncClient) -> None:
@@ -296,7 +292,7 @@ def test_a_database_without_pgbaton_says_what_to_run(over: Any, empty_dsn: str) 
     asyncio.run(over(empty_dsn, work, "rollback"))
 
 
-def test_a_session_goes_on_in_its_next_transaction(dsn: str, admin: Client) -> None:
+def test_a_session_continues_in_its_next_transaction(dsn: str, admin: Client) -> None:
     with Session(create_engine(url(dsn, "+psycopg"), poolclass=NullPool)) as session:
         client = Client(connection=session)
         for payload in range(3):
@@ -315,7 +311,7 @@ def test_with_autocommit_a_call_is_a_transaction(dsn: str, admin: Client) -> Non
 
 
 @pytest.mark.parametrize("isolation", ["REPEATABLE READ", "SERIALIZABLE"])
-def test_whatever_the_isolation_level(isolation: str, dsn: str, admin: Client) -> None:
+def test_joining_works_at_every_isolation_level(isolation: str, dsn: str, admin: Client) -> None:
     engine = create_engine(url(dsn, "+psycopg"), poolclass=NullPool, isolation_level=isolation)
     with Session(engine) as session:
         Client(connection=session).enqueue_job("q", 1)
@@ -334,7 +330,7 @@ def test_tasks_that_share_a_client_of_asyncpg_take_turns(dsn: str, admin: Client
     assert admin.queue_stats("q")[0].total == 10
 
 
-def test_versions_are_compared_once_a_connection(dsn: str, admin: Client, tmp_path: Path) -> None:
+def test_versions_are_compared_once_per_connection(dsn: str, admin: Client, tmp_path: Path) -> None:
     def queries() -> int:
         return len(re.findall(r"^(?:F\t\d+\t|.*\tF\t\d+\t)(?:Query|Parse)", log.read_text(), re.M))
 
@@ -348,7 +344,7 @@ def test_versions_are_compared_once_a_connection(dsn: str, admin: Client, tmp_pa
         assert queries() == 3
 
 
-def test_versions_are_compared_once_a_connection_of_sqlalchemy(dsn: str, admin: Client) -> None:
+def test_versions_are_compared_once_per_sqlalchemy_connection(dsn: str, admin: Client) -> None:
     from sqlalchemy import event
 
     sent: list[str] = []
@@ -365,7 +361,7 @@ def test_versions_are_compared_once_a_connection_of_sqlalchemy(dsn: str, admin: 
     ]
 
 
-def test_what_cannot_be_joined_says_what_to_do(dsn: str) -> None:
+def test_an_unsupported_connection_is_refused_with_advice(dsn: str) -> None:
     engine = create_engine(url(dsn, "+psycopg"))
     with psycopg.connect(dsn) as connection, Session(engine) as session:
         for client, thing, advice in [
@@ -381,7 +377,7 @@ def test_what_cannot_be_joined_says_what_to_do(dsn: str) -> None:
     engine.dispose()
 
 
-def test_another_database_says_what_to_do() -> None:
+def test_a_non_postgresql_database_is_refused_with_advice() -> None:
     """As in tests of an application that run on SQLite."""
     engine = create_engine("sqlite://")
     with Session(engine) as session, engine.connect() as connection:
@@ -409,7 +405,7 @@ def test_every_argument_has_the_type_of_the_server(conn: psycopg.Connection[Any]
             assert long.get(ours, ours) == kind, f"{function}({name}): see _NAMES_OF_TYPES"
 
 
-def test_every_single_value_that_json_has_no_type_for_is_known(
+def test_every_non_json_scalar_argument_has_a_known_type(
     conn: psycopg.Connection[Any],
 ) -> None:
     rows = conn.execute("""
@@ -438,7 +434,7 @@ def test_another_interval_style_is_refused() -> None:
         drivers.duration("P1D")
 
 
-def test_a_number_that_python_cannot_read_costs_nothing_else() -> None:
+def test_an_unreadable_number_affects_no_other_value() -> None:
     number = "9" * 5000
     [(columns, rows)] = [drivers.rows("kv_get", None, [f'{{"small": 1, "number": {number}}}'])]
     assert columns == ["kv_get"]
@@ -479,7 +475,7 @@ def test_in_a_forked_process_a_client_of_a_session_raises(dsn: str, admin: Clien
     assert [job.payload for job in admin.claim_job_batch("w", ["q"])] == ["parent"]
 
 
-def test_tasks_of_pgbaton_join_each_of_them(dsn: str, admin: Client) -> None:
+def test_tasks_enqueue_through_every_kind_of_connection(dsn: str, admin: Client) -> None:
     send = task("q", "send")(lambda: None)
 
     async def work() -> None:
@@ -499,6 +495,7 @@ def test_tasks_of_pgbaton_join_each_of_them(dsn: str, admin: Client) -> None:
     assert [job.job_type for job in admin.claim_job_batch("w", ["q"])] == ["send"] * 3
 
 
+@pytest.mark.slow
 @every_way
 def test_calls_with_mixed_rows(over, dsn, admin):
     ids = admin.enqueue_batch("fifo", [1, 2, 3], ["k"] * 3)

@@ -20,6 +20,7 @@ def url(dsn, driver):
     return URL.create(f"postgresql+{driver}", *values)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
 def test_an_error_has_both_classes(dsn, driver):
     async def enqueue():

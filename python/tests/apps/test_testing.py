@@ -15,11 +15,11 @@ from typing import Any
 import asyncpg
 import psycopg
 import pytest
+from dsns import url
 from psycopg.conninfo import make_conninfo
 from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
-from test_joined_connections import url
 
 from pgbaton import (
     AsyncClient,
@@ -130,7 +130,7 @@ def committed_jobs(dsn: str) -> int:
 
 
 @each_way
-def test_what_is_due_runs_here_and_now(way: Any, test_dsn: str) -> None:
+def test_run_jobs_runs_due_jobs_inline(way: Any, test_dsn: str) -> None:
     with way(test_dsn) as to:
         first = send.enqueue(to, 1)
         second = send.using(delay=DAY).enqueue(to, 2)
@@ -154,7 +154,7 @@ def test_what_is_due_runs_here_and_now(way: Any, test_dsn: str) -> None:
 
 
 @each_way
-def test_failures_are_raised_and_retries_run_as_time_goes_on(way: Any, test_dsn: str) -> None:
+def test_failures_are_raised_and_retries_run_as_time_continues(way: Any, test_dsn: str) -> None:
     with way(test_dsn) as to:
         job = flaky.enqueue(to, fails=2)
         with pytest.raises(RuntimeError, match="attempt 1"):
@@ -168,8 +168,9 @@ def test_failures_are_raised_and_retries_run_as_time_goes_on(way: Any, test_dsn:
         assert_enqueued(to, flaky, {"fails": 9}, state="failed", attempt=3)
 
 
+@pytest.mark.slow
 @each_way
-def test_what_handlers_raise(way: Any, test_dsn: str) -> None:
+def test_run_jobs_handles_the_exceptions_of_handlers(way: Any, test_dsn: str) -> None:
     told: list[Any] = []
     worker = Worker()
 
@@ -238,7 +239,7 @@ def test_what_a_failed_attempt_wrote_is_undone(test_dsn: str) -> None:
         connection.rollback()
 
 
-def test_a_session_goes_on_after_a_failed_attempt(test_dsn: str) -> None:
+def test_a_session_continues_after_a_failed_attempt(test_dsn: str) -> None:
     with session(test_dsn) as opened:
 
         @task("q")
@@ -250,7 +251,7 @@ def test_a_session_goes_on_after_a_failed_attempt(test_dsn: str) -> None:
         assert opened.execute(text("select 1")).scalar() == 1
 
 
-def test_order_by_key(test_dsn: str) -> None:
+def test_run_jobs_keeps_order_per_key(test_dsn: str) -> None:
     with own_transaction(test_dsn) as connection:
         client = Client(connection=connection)
         client.enqueue_batch("fifo", [1, 2, 3], singleton_keys=["a", "b", "a"])
@@ -260,7 +261,7 @@ def test_order_by_key(test_dsn: str) -> None:
         assert seen.index(1) < seen.index(3)
 
 
-def test_bounds(test_dsn: str) -> None:
+def test_run_jobs_checks_its_limits_and_arguments(test_dsn: str) -> None:
     with own_transaction(test_dsn) as connection:
         client = Client(connection=connection)
         worker = Worker()
@@ -309,10 +310,11 @@ async def with_async_client(dsn: str, work: Any) -> None:
         await clean(client)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "way", [with_asyncpg, with_async_session, with_async_connection, with_async_client]
 )
-def test_without_blocking(way: Any, test_dsn: str) -> None:
+def test_run_jobs_has_an_async_form(way: Any, test_dsn: str) -> None:
     told: list[str] = []
 
     async def work(to: Any) -> None:
@@ -413,7 +415,7 @@ def test_a_database_that_is_in_use_is_left_alone(test_dsn: str) -> None:
                 call()
 
 
-def test_clean_leaves_what_there_is_to_work_with(test_dsn: str) -> None:
+def test_clean_keeps_the_configuration(test_dsn: str) -> None:
     from invariants import assert_sound
 
     with psycopg.connect(test_dsn, autocommit=True) as connection:
@@ -461,6 +463,7 @@ def test_schedules_follow_the_moved_clock(test_dsn):
             clean(client)
 
 
+@pytest.mark.slow
 def test_advance_waits_for_rates_but_not_for_blocked_jobs(test_dsn):
     with own_transaction(test_dsn) as connection:
         client = Client(connection=connection)
@@ -527,7 +530,9 @@ async def test_asyncio(pgbaton_dsn):
 @pytest.mark.slow
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("server", ["given", "embedded"])
-def test_the_plugin(server: str, tmp_path: Path, server_dsn: str) -> None:
+def test_the_pytest_plugin_provides_its_fixtures(
+    server: str, tmp_path: Path, server_dsn: str
+) -> None:
     (tmp_path / "test_app.py").write_text(PLUGIN)
     (tmp_path / "pytest.ini").write_text(
         "[pytest]\nfilterwarnings = error\nasyncio_default_fixture_loop_scope = function\n"
@@ -552,6 +557,7 @@ def is_installed() -> bool:
     return any(point.value == "pytest_pgbaton" for point in entry_points(group="pytest11"))
 
 
+@pytest.mark.slow
 def test_the_plugin_imports_nothing_of_pgbaton() -> None:
     code = "import sys, pytest_pgbaton; sys.exit(any(m == 'pgbaton' for m in sys.modules))"
     subprocess.run([sys.executable, "-c", code], check=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import closing
 from functools import cache
 
 import psycopg
@@ -10,6 +11,7 @@ import pytest
 from commands import Command
 from invariants import empty
 from psycopg.conninfo import make_conninfo
+from session_pool import WarmConnection
 from typer.main import get_command
 from typer.testing import CliRunner
 
@@ -28,20 +30,26 @@ def cli_dsn(server_dsn: str, template: str) -> Iterator[str]:
         admin.execute(f"drop database {name} with (force)".encode())
 
 
+@pytest.fixture(scope="module")
+def warm(cli_dsn: str) -> Iterator[WarmConnection]:
+    with closing(WarmConnection(cli_dsn)) as connection:
+        yield connection
+
+
 @pytest.fixture
-def dsn(cli_dsn: str, monkeypatch: pytest.MonkeyPatch) -> str:
+def dsn(cli_dsn: str, warm: WarmConnection, monkeypatch: pytest.MonkeyPatch) -> str:
     """The database, which PGBATON_DSN names too."""
-    with psycopg.connect(cli_dsn) as conn:
-        empty(conn)
+    empty(warm.get())
     monkeypatch.setenv("PGBATON_DSN", cli_dsn)
     return cli_dsn
 
 
 @pytest.fixture
-def client(dsn: str) -> Iterator[Client]:
+def client(dsn: str, warm: WarmConnection) -> Iterator[Client]:
+    setup = Client(connection=warm.get())
+    setup.create_queue("mail", max_attempts=1)
+    setup.create_fifo_queue("orders", max_attempts=1)
     with Client(dsn) as client:
-        client.create_queue("mail", max_attempts=1)
-        client.create_fifo_queue("orders", max_attempts=1)
         yield client
 
 

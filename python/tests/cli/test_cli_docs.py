@@ -12,6 +12,9 @@ from commands import Command
 from pgbaton import _assemble
 from pgbaton.cli._app import COMMANDS, GROUPS
 
+pytestmark = pytest.mark.slow
+
+
 ROOT = _assemble.source_root()
 PAGE = ROOT / "docs" / "cli.md"
 

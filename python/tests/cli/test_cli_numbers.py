@@ -15,6 +15,8 @@ from psycopg.types.json import set_json_loads
 
 from pgbaton import Client
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def raw(dsn: str, client: Client) -> Iterator[psycopg.Connection[Any]]:
@@ -52,7 +54,7 @@ def enqueue(run: Command, way: str, payload: str, directory: Path) -> str:
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_payloads_of_enqueue(
+def test_enqueued_payloads_keep_exact_numbers(
     run: Command, raw: psycopg.Connection[Any], tmp_path: Path, way: str
 ) -> None:
     for payload in (PAYLOAD, *NUMBERS):
@@ -61,7 +63,7 @@ def test_payloads_of_enqueue(
         assert same_numbers(found, payload)
 
 
-def test_what_the_commands_print(
+def test_commands_print_exact_numbers(
     run: Command, client: Client, raw: psycopg.Connection[Any], tmp_path: Path
 ) -> None:
     job_id = enqueue(run, "argument", PAYLOAD, tmp_path)
@@ -90,7 +92,7 @@ def test_what_the_commands_print(
     shows("job", "show", job.id)
 
 
-def test_payloads_of_schedules(run: Command, raw: psycopg.Connection[Any]) -> None:
+def test_schedule_payloads_keep_exact_numbers(run: Command, raw: psycopg.Connection[Any]) -> None:
     run.out("schedule", "create", "s", "mail", "0 8 * * *", PAYLOAD)
     text = one(raw, "select payload from pgbaton.list_schedules()")
     assert text == one(raw, "select %s::jsonb", PAYLOAD)

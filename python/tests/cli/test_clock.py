@@ -1,4 +1,4 @@
-"""Whether a worker lives is told by the server's clock, whatever that of who looks says."""
+"""Worker liveness follows the server's clock, not the client's."""
 
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ from rich.console import Console
 from pgbaton import Client, metrics
 from pgbaton.cli import _screen, _text
 
+pytestmark = pytest.mark.slow
+
 
 class Wrong(datetime):
     """A datetime whose now is wrong by `shift`."""
@@ -25,7 +27,7 @@ class Wrong(datetime):
 
 
 @pytest.mark.parametrize("minutes", [-5, 0, 5])
-def test_a_worker_lives_or_not_whatever_the_clock_of_who_looks(
+def test_worker_liveness_uses_the_server_clock(
     client: Client, dsn: str, monkeypatch: pytest.MonkeyPatch, minutes: int
 ) -> None:
     monkeypatch.setattr(Wrong, "shift", timedelta(minutes=minutes))

@@ -198,7 +198,7 @@ def test_a_call_that_makes_no_sense_is_a_usage_error(run: Command, arguments: li
 # job, blocked, dlq -----------------------------------------------------------------------------
 
 
-def test_a_blocked_key_from_seeing_it_to_going_on(run: Command, client: Client) -> None:
+def test_a_blocked_key_is_inspected_and_unblocked(run: Command, client: Client) -> None:
     failed = fail_one(client)
     behind = client.enqueue_job("orders", singleton_key="k")
     [row] = run.json("blocked")
@@ -372,7 +372,7 @@ def test_several_ids_are_all_or_nothing(run: Command, client: Client) -> None:
 # schedule --------------------------------------------------------------------------------------
 
 
-def test_schedules(run: Command, client: Client) -> None:
+def test_schedule_commands(run: Command, client: Client) -> None:
     made = run.json(
         "schedule", "create", "report", "mail", "0 8 * * 1-5", '{"to": "boss"}',
         "--time-zone", "Europe/Berlin", "--missed", "skip", "--type", "letter", "--tag", "t",
@@ -412,7 +412,7 @@ def test_doctor_says_by_its_exit_code_whether_all_is_well(run: Command, client: 
     assert "`pgbaton blocked`" in run("doctor").stdout
 
 
-def test_stats(run: Command, client: Client) -> None:
+def test_the_stats_command(run: Command, client: Client) -> None:
     fail_one(client)
     client.enqueue_batch("mail", range(1234))
     mail, orders = run.json("stats")
@@ -490,7 +490,7 @@ def test_a_database_without_pgbaton_says_so(run: Command, empty_dsn: str) -> Non
         ["install", "--replace"],
     ],
 )
-def test_what_destroys_asks_first(
+def test_destructive_commands_ask_for_confirmation(
     run: Command, client: Client, arguments: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     nobody = run(*arguments)
@@ -502,7 +502,7 @@ def test_what_destroys_asks_first(
     assert [info.queue for info in client.list_queues()] == ["mail", "orders"]
 
 
-def test_what_a_job_says_does_not_steer_the_terminal(run: Command, client: Client) -> None:
+def test_job_text_cannot_send_terminal_escapes(run: Command, client: Client) -> None:
     job_id = client.enqueue_job("orders", {"a": "\x1b[2J"}, singleton_key="\x1b]0;x\x07")
     [job] = client.claim_job_batch("worker", ["orders"])
     client.fail_job(job.id, "\x1b[31m[bold]red", job.lease_token)
@@ -527,7 +527,7 @@ def program(*arguments: str, **environment: str) -> Any:
 
 
 @pytest.mark.slow
-def test_the_environment_is_enough(client: Client, dsn: str) -> None:
+def test_the_dsn_can_come_from_the_environment(client: Client, dsn: str) -> None:
     parts = psycopg.conninfo.conninfo_to_dict(dsn)
     names = {"host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "password": "PGPASSWORD",
              "dbname": "PGDATABASE"}  # fmt: skip
@@ -548,7 +548,7 @@ def test_the_environment_is_enough(client: Client, dsn: str) -> None:
     assert program(**named | {"PGBATON_DSN": "host=127.0.0.1 port=1"}).stdout.strip() == ""
 
 
-def test_a_name_is_whole_in_every_list(
+def test_lists_do_not_truncate_names(
     run: Command, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """On 80 columns, too: a name that was cut is no argument of the next command."""

@@ -100,6 +100,7 @@ def test_csv_shapes_and_options(enqueue, content, options, payloads):
     assert [job.payload for job in enqueue("a.csv", content, *options)] == payloads
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content", "message"),
     [
@@ -124,7 +125,7 @@ def test_csv_shapes_and_options(enqueue, content, options, payloads):
         ("a", "1\n2", "line 1: cannot tell the format"),
     ],
 )
-def test_refusals(enqueue, name, content, message):
+def test_bad_files_are_refused(enqueue, name, content, message):
     assert message in enqueue(name, content)
 
 
@@ -142,6 +143,7 @@ VALUES = st.recursive(
 )
 
 
+@pytest.mark.slow
 @settings(derandomize=True, deadline=None, max_examples=100)
 @given(st.lists(VALUES, max_size=4), st.integers(1, 20), st.sampled_from([None, 1]))
 def test_an_array_is_split_at_any_chunk_size(values, chunk, indent):

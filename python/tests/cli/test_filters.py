@@ -24,7 +24,7 @@ def ids(run: Command, *options: object) -> list[int]:
     return [job["id"] for job in run.json("job", "list", *options)["jobs"]]
 
 
-def test_a_list_by_each_option(run: Command, client: Client) -> None:
+def test_job_list_filters_by_each_option(run: Command, client: Client) -> None:
     start = datetime.now(UTC)
     failed = fail_one(client)
     behind = client.enqueue_job("orders", {"to": {"name": "Ann"}, "n": 7}, singleton_key="k")
@@ -64,7 +64,7 @@ def test_a_list_by_each_option(run: Command, client: Client) -> None:
     assert (wrong.exit_code, "given_up" in wrong.stderr) == (1, True)
 
 
-def test_a_long_list_goes_on_where_it_ended(run: Command, client: Client) -> None:
+def test_a_long_list_continues_from_its_cursor(run: Command, client: Client) -> None:
     made = client.enqueue_batch("mail", range(7))
     page = run.json("job", "list", "--limit", 5, "--queue", "mail")
     assert [job["id"] for job in page["jobs"]] == made[:1:-1]
@@ -74,7 +74,7 @@ def test_a_long_list_goes_on_where_it_ended(run: Command, client: Client) -> Non
     assert said == f"there are more; continue with --after {page['next_after']}\n"
 
 
-def test_a_list_goes_on_until_it_has_found_enough(run: Command, client: Client) -> None:
+def test_a_list_continues_until_it_has_found_enough(run: Command, client: Client) -> None:
     """Although the server looks at some thousand jobs in one call."""
     first = client.enqueue_job("mail", {"n": "first"})
     client.enqueue_batch("mail", range(12_000))
@@ -104,6 +104,7 @@ def test_a_job_with_its_attempts(run: Command, client: Client) -> None:
     assert run.json("job", "show", job_id, "--attempts", 0)["attempts"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "done", "state"),
     [
@@ -114,7 +115,7 @@ def test_a_job_with_its_attempts(run: Command, client: Client) -> None:
         (["dlq", "requeue"], "requeued", "failed"),
     ],
 )
-def test_all_that_fit(
+def test_actions_apply_to_all_matching_jobs(
     run: Command, client: Client, command: list[str], done: str, state: str | None
 ) -> None:
     dead = [fail_one(client, "mail", None) for _ in range(3)]
@@ -137,7 +138,7 @@ def test_all_that_fit(
         (["priority", "--to", "7"], (2050, 7)),
     ],
 )
-def test_all_that_fit_are_moved(
+def test_all_matching_jobs_are_moved(
     run: Command, client: Client, move: list[str], moved: tuple[int | None, int]
 ) -> None:
     later = datetime(2050, 1, 2, tzinfo=UTC)
@@ -158,7 +159,8 @@ def test_all_that_fit_are_moved(
     assert "a holiday" in str(client.list_audit("mail")[0].reason)
 
 
-def test_all_that_fit_are_counted_before_it_asks(
+@pytest.mark.slow
+def test_matching_jobs_are_counted_before_confirmation(
     run: Command, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     made = client.enqueue_batch("mail", range(1234))
@@ -174,7 +176,7 @@ def test_all_that_fit_are_counted_before_it_asks(
     assert run("job", "cancel", "--queue", "mail").stderr == "no matching jobs\n"
 
 
-def test_what_was_done_before_the_connection_was_lost(
+def test_a_lost_connection_reports_the_progress_so_far(
     run: Command, client: Client, dsn: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     client.enqueue_batch("mail", range(1234))
@@ -196,6 +198,7 @@ def test_what_was_done_before_the_connection_was_lost(
     assert "The others are unchanged." in said.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments",
     [
@@ -219,7 +222,9 @@ def test_what_was_done_before_the_connection_was_lost(
         ["job", "list", "--limit", "0"],
     ],
 )
-def test_what_is_no_choice_of_jobs(run: Command, client: Client, arguments: list[str]) -> None:
+def test_an_invalid_job_selection_is_a_usage_error(
+    run: Command, client: Client, arguments: list[str]
+) -> None:
     waiting = client.enqueue_job("mail")
     assert run(*arguments).exit_code == 2
     assert client.get_job(waiting).state == "pending"
@@ -240,7 +245,7 @@ def test_what_is_no_choice_of_jobs(run: Command, client: Client, arguments: list
         ('""', ""),
     ],
 )
-def test_ways_to_say_what_a_payload_contains(text: str, value: object) -> None:
+def test_payload_filter_syntax(text: str, value: object) -> None:
     assert read(contained(text)) == value
     with pytest.raises(typer.BadParameter):
         contained("neither")

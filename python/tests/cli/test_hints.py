@@ -67,6 +67,7 @@ def test_every_argument_in_a_hint_becomes_an_option() -> None:
     assert [hint for hint in hints() if "=>" in _hints.in_commands(hint)] == []
 
 
+@pytest.mark.slow
 def test_the_commands_exist(run: Command) -> None:
     for command in _hints.COMMANDS.values():
         words, *options = re.split(" (?=--)", command)
@@ -78,7 +79,7 @@ def test_the_commands_exist(run: Command) -> None:
         assert option in run.out(*words.split(), "--help")
 
 
-def test_advice_asks_nobody_to_run_a_command_who_cannot() -> None:
+def test_no_hint_names_pg_cron() -> None:
     """pg_cron calls functions, and a function becomes a command here."""
     assert [text for text in [*hints(), *advice()] if "pg_cron" in text] == []
 

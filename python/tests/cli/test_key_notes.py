@@ -16,6 +16,7 @@ def commands_in(text):
     return [shlex.split(command) for command in re.findall("`pgbaton ([^`]*)`", text)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("queue", ["mail", "it's new", "-x"])
 @pytest.mark.parametrize("remedy", [0, 1], ids=["order", "silence"])
 def test_a_file_and_doctor_warn_until_a_named_command_is_run(run, client, queue, remedy):
@@ -42,7 +43,7 @@ def test_the_note_does_not_fail_a_strict_doctor(run, client):
     assert done.exit_code == (0 if is_well else 3)
 
 
-def test_nothing_is_said_without_keys_or_where_they_count(run, client):
+def test_no_note_without_keys_or_where_keys_take_effect(run, client):
     client.create_queue("one", "singleton")
     assert run("enqueue", "mail", "--lines", "-", input=LINES).stderr == "2 enqueued\n"
     assert run("enqueue", "one", "--lines", "-", "--key", "a", input=LINES).stderr == "2 enqueued\n"

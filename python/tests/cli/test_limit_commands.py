@@ -21,7 +21,7 @@ def test_the_commands_of_the_page(client: Client, run: Command) -> None:
     assert all(word in said for word in ("mail", "webhooks", "60", "1m", "10", "key rate burst"))
 
 
-def test_what_is_left_out_has_no_limit(client: Client, run: Command) -> None:
+def test_omitted_limits_are_unlimited(client: Client, run: Command) -> None:
     run.out("queue", "limit", "mail", "--max-running", "4")
     run.out("queue", "limit", "mail")
     assert client.list_queue_limits() == []

@@ -9,6 +9,9 @@ from commands import Command
 
 from pgbaton import Client
 
+pytestmark = pytest.mark.slow
+
+
 PAYLOADS = {
     "no JSON": b"{",
     "two values": b"{} {}",
@@ -118,7 +121,7 @@ def check_refused(
         ('{"retry_backoff": "x"}', "retry_backoff: 'x' is not a boolean: pass true or false"),
     ],
 )
-def test_a_wrong_type_is_told_in_words_of_json(
+def test_a_wrong_type_is_described_in_json_terms(
     run: Command, client: Client, line: str, said: str
 ) -> None:
     refused = run("enqueue", "mail", "--jobs", "--lines", "-", input=f"{{}}\n{line}\n".encode())
@@ -133,21 +136,27 @@ def test_an_id_may_be_a_text(run: Command, client: Client) -> None:
 
 
 @pytest.mark.parametrize(("what", "place"), cases(PAYLOADS))
-def test_a_payload(run: Command, client: Client, what: str, place: str) -> None:
+def test_a_bad_payload_is_reported_with_its_line(
+    run: Command, client: Client, what: str, place: str
+) -> None:
     before, total = PLACES[place]
     text = text_of(b"1", PAYLOADS[what], before, total)
     check_refused(run, client, ["mail"], text, before + 1)
 
 
 @pytest.mark.parametrize(("what", "place"), cases(KEYED))
-def test_a_payload_with_a_key(run: Command, client: Client, what: str, place: str) -> None:
+def test_a_bad_keyed_payload_is_reported_with_its_line(
+    run: Command, client: Client, what: str, place: str
+) -> None:
     before, total = PLACES[place]
     text = text_of(b'{"id": 1}', KEYED[what], before, total)
     check_refused(run, client, ["orders", "--key-field", "id"], text, before + 1)
 
 
 @pytest.mark.parametrize(("what", "place"), cases(JOBS))
-def test_options(run: Command, client: Client, what: str, place: str) -> None:
+def test_bad_options_are_reported_with_their_line(
+    run: Command, client: Client, what: str, place: str
+) -> None:
     client.create_queue("narrow", max_lanes=2)
     client.enqueue_job("narrow", job_type="one", dedup_id="known")
     before, total = PLACES[place]

@@ -78,7 +78,7 @@ def until_counted(client: Client) -> None:
             return
 
 
-def test_gauges(busy: Client) -> None:
+def test_gauges_match_the_queues(busy: Client) -> None:
     samples = read(busy, keys=1)
     jobs = {
         (dict(labels)["queue"], dict(labels)["state"]): amount
@@ -107,9 +107,9 @@ def test_gauges(busy: Client) -> None:
     assert value(samples, "pgbaton_health_status", check="failed jobs") == 2
 
 
-def test_names_of_specification_d_are_aliases(busy: Client) -> None:
+def test_alias_metrics_match_their_originals(busy: Client) -> None:
     samples = read(busy)
-    for ours, name_of_d in (
+    for ours, alias in (
         ("pgbaton_fifo_jobs", "fifo_subscription_queue_depth"),
         ("pgbaton_blocked_key_retries", "fifo_subscription_current_retry_count"),
         ("pgbaton_block_duration_seconds", "fifo_subscription_blocked_duration_seconds"),
@@ -117,11 +117,11 @@ def test_names_of_specification_d_are_aliases(busy: Client) -> None:
         for (name, labels), amount in samples.items():
             if name.startswith(ours):
                 renamed = {k if k == "le" else "subscription_id": v for k, v in labels}
-                assert value(samples, name.replace(ours, name_of_d), **renamed) == amount
+                assert value(samples, name.replace(ours, alias), **renamed) == amount
     assert value(samples, "pgbaton_block_duration_seconds_count", queue="orders") == 1
 
 
-def test_latencies(client: Client, dsn: str) -> None:
+def test_latencies_are_exported(client: Client, dsn: str) -> None:
     """From enqueue or due to claim, and from claim to end, by queue."""
     ids = client.enqueue_batch("mail", [1, 2])
     with psycopg.connect(dsn, autocommit=True) as conn:
@@ -181,7 +181,7 @@ def test_lost_leases_and_wake_ups(client: Client, dsn: str) -> None:
     assert value(after, "pgbaton_wake_ups_total") == client.wake_ups() == 1
 
 
-def test_a_monitor_of_one_queue_does_not_hear_of_wake_ups(client: Client, dsn: str) -> None:
+def test_a_queue_restricted_monitor_sees_no_wake_ups(client: Client, dsn: str) -> None:
     with psycopg.connect(dsn) as conn:
         conn.execute("create role pgbaton_monitor_of_mail in role pgbaton_monitor")
         conn.execute("select pgbaton.grant_queue('pgbaton_monitor_of_mail', 'mail', 'monitor')")
@@ -194,7 +194,7 @@ def test_a_monitor_of_one_queue_does_not_hear_of_wake_ups(client: Client, dsn: s
         conn.rollback()
 
 
-def test_one_counts_and_nobody_waits_for_it(busy: Client, dsn: str) -> None:
+def test_concurrent_scrapes_do_not_wait_for_each_other(busy: Client, dsn: str) -> None:
     busy.cleanup_expired_jobs(ttl="1 microsecond")
     with psycopg.connect(dsn) as counting:
         Client(connection=counting).job_totals(max_age="0")
@@ -210,19 +210,20 @@ def test_keys_are_labels_only_when_asked_for(busy: Client) -> None:
     assert not [key for key in read(busy) if key[0].startswith("pgbaton_key_")]
 
 
-def test_a_database_that_cannot_be_asked_is_down(dsn: str, empty_dsn: str) -> None:
+def test_an_unreachable_database_is_reported_as_down(dsn: str, empty_dsn: str) -> None:
     for client in (Client(empty_dsn), Client("host=127.0.0.1 port=1")):
         with client:
             assert read(client) == {("pgbaton_up", frozenset()): 0}
 
 
-def test_a_monitor_is_enough(busy: Client, dsn: str) -> None:
+def test_the_monitor_role_is_enough(busy: Client, dsn: str) -> None:
     with psycopg.connect(dsn, autocommit=True) as conn:
         conn.execute("set role pgbaton_monitor")
         assert value(read(Client(connection=conn)), "pgbaton_up") == 1
 
 
-def test_the_program_serves_them(run: Command, busy: Client, dsn: str) -> None:
+@pytest.mark.slow
+def test_the_command_serves_metrics(run: Command, busy: Client, dsn: str) -> None:
     program = subprocess.Popen(
         [sys.executable, "-m", "pgbaton.cli", "metrics", "--port", "0", "--dsn", dsn],
         stderr=subprocess.PIPE, text=True,
@@ -305,7 +306,7 @@ def asked_for() -> Iterable[tuple[str, str, set[str]]]:
             yield where, name, labels
 
 
-def test_dashboard_and_alerts_ask_for_what_there_is(busy: Client) -> None:
+def test_dashboard_and_alerts_query_only_existing_metrics(busy: Client) -> None:
     there = labels_by_name(read(busy, keys=1))
     asked = list(asked_for())
     assert len(asked) > 25
@@ -326,7 +327,8 @@ def test_every_alert_says_what_to_do() -> None:
     assert all(name in page for name in names)
 
 
-def test_prometheus_itself_takes_them(busy: Client, tmp_path: Path) -> None:
+@pytest.mark.slow
+def test_promtool_accepts_the_metrics_and_alerts(busy: Client, tmp_path: Path) -> None:
     require("promtool")
 
     def promtool(*arguments: str, input: str | None = None, says: str = "") -> None:
@@ -339,12 +341,12 @@ def test_prometheus_itself_takes_them(busy: Client, tmp_path: Path) -> None:
 
     promtool("check", "rules", "alerts.yml")
     promtool("test", "rules", "alerts_test.yml")
-    name_of_d = (
+    alias = (
         "fifo_subscription_current_retry_count non-histogram and non-summary metrics "
         'should not have "_count" suffix\n'
     )
     text = exposition(busy, keys=1)
-    promtool("check", "metrics", input=text, says=name_of_d)
+    promtool("check", "metrics", input=text, says=alias)
     ours = "".join(line for line in text.splitlines(True) if "fifo_subscription_" not in line)
     promtool("check", "metrics", input=ours)
     rules = [{"record": f"x{n}", "expr": text} for n, (_, text) in enumerate(expressions())]

@@ -85,6 +85,7 @@ def send(job):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("payloads", "code", "said"),
     [
@@ -106,9 +107,7 @@ def test_a_burst_says_by_its_exit_code_whether_a_job_failed(
     assert done.stderr.endswith(said)
 
 
-def test_a_health_address_that_is_none_is_refused_in_a_sentence(
-    client: Client, tmp_path: Path
-) -> None:
+def test_an_invalid_health_address_is_refused(client: Client, tmp_path: Path) -> None:
     (tmp_path / "shop.py").write_text(BURST)
     done = subprocess.run(
         [PROGRAM, "worker", "run", "shop:worker", "--health", "nowhere"],
@@ -119,7 +118,8 @@ def test_a_health_address_that_is_none_is_refused_in_a_sentence(
     assert "Traceback" not in done.stderr
 
 
-def test_upkeep_goes_on_until_it_is_stopped(client: Client) -> None:
+@pytest.mark.slow
+def test_maintain_runs_until_it_is_stopped(client: Client) -> None:
     client.create_queue("short", lease="1 microsecond")
     client.enqueue_job("short")
     with program("maintain", "--every", "0.1") as upkeep:
@@ -129,7 +129,8 @@ def test_upkeep_goes_on_until_it_is_stopped(client: Client) -> None:
             pass
 
 
-def test_upkeep_goes_on_after_a_lost_connection(client: Client, dsn: str) -> None:
+@pytest.mark.slow
+def test_maintain_survives_a_lost_connection(client: Client, dsn: str) -> None:
     client.create_queue("short", lease="1 microsecond", max_attempts=10)
     client.enqueue_job("short")
     with program("maintain", "--every", "0.1") as upkeep:
@@ -166,7 +167,7 @@ def in_terminal(*arguments: str, answer: bytes | None = None) -> tuple[int, str]
     return running.returncode, seen
 
 
-def test_a_question_is_answered(client: Client) -> None:
+def test_a_confirmation_prompt_reads_its_answer(client: Client) -> None:
     code, seen = in_terminal("queue", "drop", "mail", answer=b"n\n")
     assert (code, "Drop queue mail?" in seen) == (1, True)
     assert len(client.list_queues()) == 2
@@ -175,7 +176,7 @@ def test_a_question_is_answered(client: Client) -> None:
 
 
 @pytest.mark.usefixtures("client")
-def test_long_work_shows_a_bar(tmp_path: Path) -> None:
+def test_long_work_shows_a_progress_bar(tmp_path: Path) -> None:
     (tmp_path / "lines").write_text("{}\n" * 3000)
     code, seen = in_terminal("enqueue", "mail", "--lines", str(tmp_path / "lines"))
     assert (code, "9000/9000" in seen) == (0, True)

@@ -47,7 +47,9 @@ class Tags(HTMLParser):
             self.text += data
 
 
-def test_the_state_of_now_in_one_file(run: Command, client: Client, tmp_path: Path) -> None:
+def test_the_report_is_one_self_contained_file(
+    run: Command, client: Client, tmp_path: Path
+) -> None:
     failed = fail_one(client, key=HOSTILE)
     client.create_queue("empty")
     client.create_queue("paused")
@@ -79,7 +81,7 @@ def test_the_state_of_now_in_one_file(run: Command, client: Client, tmp_path: Pa
     assert f"default-src 'none'; style-src 'sha256-{digest}'" in page
 
 
-def test_a_report_on_stdout_of_what_is_much(
+def test_a_large_report_on_stdout_is_shortened(
     run: Command, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(_report, "MAX_ROWS", 2)
@@ -103,6 +105,7 @@ def test_a_role_that_only_monitors_says_what_it_may_not_see(client: Client, dsn:
     assert "printer on fire" in page
 
 
+@pytest.mark.slow
 def test_a_report_on_stdout_is_utf_8_in_every_locale(client: Client, dsn: str) -> None:
     queue = "\N{CJK UNIFIED IDEOGRAPH-65E5}\N{LATIN SMALL LETTER E WITH ACUTE}"
     client.create_queue(queue)

@@ -1,9 +1,14 @@
-"""A program is told to end, at whatever moment."""
+"""A stop request is noticed at any moment."""
 
 from __future__ import annotations
 
 import subprocess
 import sys
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
 
 ASKED_AS_A_WAIT_BEGINS = """
 import random, signal
@@ -18,6 +23,6 @@ print("asked")
 """
 
 
-def test_it_may_be_asked_at_any_moment_of_a_wait() -> None:
+def test_a_stop_is_noticed_at_any_moment_of_a_wait() -> None:
     run = [sys.executable, "-c", ASKED_AS_A_WAIT_BEGINS]
     assert subprocess.run(run, capture_output=True, text=True, timeout=100).stdout == "asked\n"

@@ -82,9 +82,7 @@ def test_queues_that_do_something_come_first_and_the_selected_row_stays(client: 
     assert "pause queue idle-0? y/n" in press(screen, "p")
 
 
-def test_who_only_monitors_is_told_that_it_cannot_see_blocked_keys(
-    client: Client, dsn: str
-) -> None:
+def test_a_monitor_role_is_told_that_it_cannot_see_blocked_keys(client: Client, dsn: str) -> None:
     fail_one(client)
     with Client(f"{dsn} options='-c role=pgbaton_monitor'") as eye:
         screen = Screen(eye, every=0)
@@ -95,7 +93,7 @@ def test_who_only_monitors_is_told_that_it_cannot_see_blocked_keys(
     assert "orders" in seen
 
 
-def test_a_look_that_failed_is_forgotten_after_one_that_did_not(
+def test_a_successful_refresh_clears_the_last_error(
     client: Client, screen: Screen, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as lost:
@@ -106,7 +104,7 @@ def test_a_look_that_failed_is_forgotten_after_one_that_did_not(
     assert "job -1 does not exist" not in frame(screen)
 
 
-def test_what_the_server_refuses_is_shown(client: Client, screen: Screen) -> None:
+def test_server_errors_are_shown(client: Client, screen: Screen) -> None:
     job_id = fail_one(client)
     screen.refresh()
     press(screen, "tab", "s")
@@ -171,7 +169,7 @@ def test_rates_are_those_of_the_last_minute() -> None:
     assert rates.of("q", "completed") == 0
 
 
-def test_keys_of_a_terminal() -> None:
+def test_terminal_key_codes_are_decoded() -> None:
     assert keys_in("\x1b[A\x1b[Bjq\tR\x03") == ["up", "down", "j", "q", "tab", "r", "q"]
     assert keys_in("") == []
 
@@ -206,6 +204,7 @@ def terminal(client: Client, dsn: str) -> Iterator[tuple[subprocess.Popen[bytes]
     os.close(ours)
 
 
+@pytest.mark.slow
 def test_the_program_acts_on_keys_and_quits(
     client: Client, terminal: tuple[subprocess.Popen[bytes], int, Expect]
 ) -> None:

@@ -57,13 +57,14 @@ async def with_a_pool(dsn: str) -> None:
 
 
 @pytest.mark.parametrize("way", [with_dsn, with_a_connection, with_a_pool])
-def test_a_way_to_a_connection(
+def test_each_connection_source_works(
     client: Client, dsn: str, way: Callable[[str], Awaitable[None]]
 ) -> None:
     asyncio.run(way(dsn))  # type: ignore[arg-type]
     assert jobs_of(client) == 20
 
 
+@pytest.mark.slow
 def test_a_lost_connection_is_opened_again_by_the_next_call(client: Client, dsn: str) -> None:
     async def lose() -> None:
         async with AsyncClient(dsn) as lost:
@@ -81,7 +82,7 @@ def test_a_lost_connection_is_opened_again_by_the_next_call(client: Client, dsn:
         assert jobs_of(again) == 1
 
 
-def test_a_client_takes_exactly_one_way(dsn: str) -> None:
+def test_an_async_client_takes_exactly_one_connection_source(dsn: str) -> None:
     with pytest.raises(TypeError, match="AsyncClient takes exactly one"):
         AsyncClient()
 

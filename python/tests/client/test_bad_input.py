@@ -303,7 +303,9 @@ SENT: dict[str, tuple[type[psycopg.Error], Call]] = {
 
 
 @pytest.mark.parametrize(("error", "call"), SENT.values(), ids=SENT)
-def test_the_server_refuses_it(client: Client, error: type[psycopg.Error], call: Call) -> None:
+def test_the_server_refuses_bad_input(
+    client: Client, error: type[psycopg.Error], call: Call
+) -> None:
     with pytest.raises(error) as caught:
         call(client)
     if isinstance(caught.value, PgbatonError):
@@ -390,19 +392,20 @@ NOT_SENT: dict[str, tuple[type[Exception], str, Call]] = {
 
 
 @pytest.mark.parametrize(("error", "message", "call"), NOT_SENT.values(), ids=NOT_SENT)
-def test_it_is_refused_before_it_is_sent(
+def test_the_client_refuses_bad_input_before_sending_it(
     client: Client, error: type[Exception], message: str, call: Call
 ) -> None:
     with pytest.raises(error, match=message):
         call(client)
 
 
-def test_duplicate_tags_are_one(dsn: str) -> None:
+def test_duplicate_tags_are_merged(dsn: str) -> None:
     with Client(dsn) as client:
         client.create_queue("mail")
         assert client.get_job(client.enqueue_job("mail", tags=["b", "a", "b"])).tags == ["a", "b"]
 
 
+@pytest.mark.slow
 def test_a_job_is_finished_once_and_only_by_its_owner(dsn: str) -> None:
     with Client(dsn) as client:
         client.create_fifo_queue("orders")

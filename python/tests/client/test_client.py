@@ -7,7 +7,7 @@ import sys
 import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from datetime import UTC, datetime, timedelta, timezone
 from types import MappingProxyType
 from typing import Any, LiteralString
@@ -25,6 +25,7 @@ from psycopg.pq import Format, TransactionStatus
 from psycopg.rows import dict_row
 from psycopg.types.string import StrDumper
 from psycopg_pool import ConnectionPool
+from session_pool import WarmConnection
 
 from pgbaton import Client, EnqueueOutcome, IncompatibleServer, NotPermitted, UnknownQueue
 from pgbaton import install as installer
@@ -42,10 +43,15 @@ def shared_dsn(server_dsn: str, template: str) -> Iterator[str]:
         admin.execute(f"drop database {name} with (force)".encode())
 
 
+@pytest.fixture(scope="module")
+def warm(shared_dsn: str) -> Iterator[WarmConnection]:
+    with closing(WarmConnection(shared_dsn)) as connection:
+        yield connection
+
+
 @pytest.fixture
-def dsn(shared_dsn: str) -> str:
-    with psycopg.connect(shared_dsn) as conn:
-        empty(conn)
+def dsn(shared_dsn: str, warm: WarmConnection) -> str:
+    empty(warm.get())
     # Sessions of an earlier test may still be on their way out.
     return make_conninfo(shared_dsn, application_name=uuid.uuid4().hex)
 
@@ -56,10 +62,11 @@ def own_dsn(make_database: Callable[[str], str], template: str) -> str:
 
 
 @pytest.fixture
-def client(dsn: str) -> Iterator[Client]:
+def client(dsn: str, warm: WarmConnection) -> Iterator[Client]:
+    setup = Client(connection=warm.get())
+    setup.create_queue("mail")
+    setup.create_fifo_queue("orders")
     with Client(dsn) as client:
-        client.create_queue("mail")
-        client.create_fifo_queue("orders")
         yield client
 
 
@@ -70,7 +77,7 @@ def jobs_seen_by(other: Connection) -> int:
 # Ways to a connection
 
 
-def test_a_client_takes_exactly_one_way(dsn: str, conn: Connection) -> None:
+def test_a_client_takes_exactly_one_connection_source(dsn: str, conn: Connection) -> None:
     with pytest.raises(TypeError, match="exactly one of dsn, connection and pool"):
         Client()
     with pytest.raises(TypeError, match="exactly one of dsn, connection and pool"):
@@ -117,7 +124,7 @@ def test_an_error_leaves_the_client_usable(client: Client) -> None:
     assert client.enqueue_job("mail") > 0
 
 
-def test_the_first_call_connects_and_the_end_closes(dsn: str, conn: Connection) -> None:
+def test_the_first_call_connects_and_exit_closes(dsn: str, conn: Connection) -> None:
     with Client(dsn) as client:
         assert len(others(conn)) == 0
         client.version()
@@ -162,7 +169,7 @@ def test_an_error_is_the_callers_to_roll_back(client: Client, dsn: str) -> None:
     assert client.get_job_stats().total_jobs == 2
 
 
-def test_what_is_refused_before_it_is_sent_leaves_the_callers_transaction_alone(dsn: str) -> None:
+def test_a_client_side_error_leaves_the_callers_transaction_usable(dsn: str) -> None:
     with psycopg.connect(dsn) as own:
         with pytest.raises(ValueError, match="not a JSON value"):
             Client(connection=own).enqueue_job("mail", float("nan"))
@@ -199,7 +206,7 @@ class Shouted(Loader):
         return "anything"
 
 
-def test_what_a_program_registers_with_psycopg_is_for_its_own_statements(
+def test_the_applications_psycopg_adapters_do_not_affect_the_client(
     client: Client, dsn: str
 ) -> None:
     """For a connection, or for all of them: then workers have it, too."""
@@ -297,9 +304,7 @@ def test_a_sleeping_worker_is_notified_of_jobs_it_asked_for(
 
 
 @pytest.mark.parametrize("what", ["key", "queue"])
-def test_a_sleeping_worker_is_notified_of_what_is_resumed(
-    client: Client, conn: Connection, what: str
-) -> None:
+def test_resuming_notifies_a_sleeping_worker(client: Client, conn: Connection, what: str) -> None:
     client.enqueue_job("orders", singleton_key="a")
     paused = ["orders", "a"] if what == "key" else ["orders"]
     getattr(client, f"pause_{what}")(*paused)
@@ -389,7 +394,7 @@ VALUES = [
 ]
 
 
-def test_payloads_come_back_as_they_went(client: Client) -> None:
+def test_payloads_round_trip(client: Client) -> None:
     single = [client.enqueue_job("mail", value) for value in VALUES]
     batch = client.enqueue_batch("mail", VALUES)
     listed = client.enqueue_jobs("mail", [{"payload": value} for value in VALUES])
@@ -397,14 +402,14 @@ def test_payloads_come_back_as_they_went(client: Client) -> None:
         assert [client.get_job(job_id).payload for job_id in ids] == VALUES
 
 
-def test_results_come_back_as_they_went(client: Client) -> None:
+def test_results_round_trip(client: Client) -> None:
     ids = client.enqueue_batch("mail", VALUES)
     client.claim_job_batch("worker", batch_size=len(VALUES))
     client.complete_jobs(ids, results=VALUES)
     assert [client.get_job(job_id).result for job_id in ids] == VALUES
 
 
-def test_texts_come_back_as_they_went(client: Client) -> None:
+def test_texts_round_trip(client: Client) -> None:
     keys = ['"', "\\", "{a,b}", "NULL", " x ", "é", "%s %(a)s %%", "$1", "'", "null"]
     ids = client.enqueue_batch("orders", range(len(keys)), singleton_keys=keys, tags=keys)
     assert [client.get_job(job_id).singleton_key for job_id in ids] == keys
@@ -412,7 +417,7 @@ def test_texts_come_back_as_they_went(client: Client) -> None:
     assert client.get_job_stats(keys).total_jobs == len(keys)
 
 
-def test_strangely_quoted_queue_names_are_names(client: Client) -> None:
+def test_queue_names_may_contain_quotes(client: Client) -> None:
     names = ['a"b', "a'b; drop table x; --", "\\", "A b", "select", "漢" * 21]
     for name in names:
         client.create_queue(name)
@@ -420,7 +425,7 @@ def test_strangely_quoted_queue_names_are_names(client: Client) -> None:
     assert {info.queue for info in client.list_queues()} == {*names, "mail", "orders"}
 
 
-def test_left_out_and_null_are_told_apart_where_it_matters(client: Client) -> None:
+def test_omitted_and_null_arguments_differ(client: Client) -> None:
     client.create_queue("unlimited", max_attempts=None)
     attempts = {info.queue: info.max_attempts for info in client.list_queues()}
     assert attempts == {"mail": 20, "orders": 20, "unlimited": None}
@@ -438,7 +443,7 @@ def test_left_out_and_null_are_told_apart_where_it_matters(client: Client) -> No
         timedelta(days=36_000),
     ],
 )
-def test_durations_come_back_as_they_went(client: Client, duration: timedelta) -> None:
+def test_durations_round_trip(client: Client, duration: timedelta) -> None:
     client.create_queue("durations", retention=duration, backoff_schedule=[duration])
     [info] = [info for info in client.list_queues() if info.queue == "durations"]
     assert (info.retention, info.backoff_schedule) == (duration, [duration])
@@ -521,7 +526,7 @@ def test_a_filter_takes_python_values(client: Client) -> None:
     assert [client.get_job(job_id).state for job_id in ids] == ["failed", "retry"]
 
 
-def test_what_a_policy_rejects_is_told_job_by_job(client: Client) -> None:
+def test_policy_rejections_are_reported_per_job(client: Client) -> None:
     client.create_queue("one each", "exclusive")
     outcomes = client.enqueue_jobs("one each", [{"singleton_key": k} for k in ("a", "a", "b")])
     assert [o.outcome.split(":")[0] for o in outcomes] == ["enqueued", "rejected", "enqueued"]
@@ -542,7 +547,7 @@ def test_a_batch_of_100_000_is_one_call(client: Client) -> None:
     assert claimed == 100_000
 
 
-def test_an_empty_batch_is_nothing(client: Client) -> None:
+def test_an_empty_batch_enqueues_nothing(client: Client) -> None:
     assert client.enqueue_batch("mail", []) == []
     assert client.enqueue_jobs("mail", []) == []
     assert client.complete_jobs([]) == []
@@ -552,6 +557,7 @@ def test_an_empty_batch_is_nothing(client: Client) -> None:
 # Imports
 
 
+@pytest.mark.slow
 def test_importing_pgbaton_brings_in_nothing_but_psycopg() -> None:
     """Its command and the rest need more, but whoever enqueues a job does not."""
     program = (

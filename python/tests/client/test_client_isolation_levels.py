@@ -17,6 +17,9 @@ from psycopg.conninfo import make_conninfo
 
 from pgbaton import AsyncClient, Client, UnknownQueue, Worker
 
+pytestmark = pytest.mark.slow
+
+
 LEVELS = ["repeatable read", "serializable", "read uncommitted"]
 
 
@@ -139,7 +142,7 @@ def test_tasks_share_a_client(other_dsn: str) -> None:
     assert asyncio.run(enqueue()) == 50
 
 
-def test_workers_beside_each_other_do_not_fail(
+def test_concurrent_workers_do_not_fail(
     other_dsn: str, conn: psycopg.Connection[Any], caplog: pytest.LogCaptureFixture
 ) -> None:
     with Client(other_dsn) as client:

@@ -109,7 +109,7 @@ def test_parameters_have_the_same_names_in_the_same_order(functions: dict[str, F
     assert {name: list(parameters_of(method)) for name, method in methods().items()} == theirs
 
 
-def test_what_may_be_left_out_is_the_same_and_no_default_is_stated_twice(
+def test_optional_parameters_match_and_defaults_stay_in_sql(
     functions: dict[str, Function],
 ) -> None:
     for name, method in methods().items():
@@ -149,7 +149,7 @@ def test_docstrings_name_every_parameter_with_its_default(functions: dict[str, F
         assert ("Returns:" in doc) == (inspect.signature(method).return_annotation != "None"), name
 
 
-def test_the_asynchronous_client_has_the_same_calls_and_nothing_but_its_streams_besides() -> None:
+def test_the_async_client_has_the_same_calls_plus_streams() -> None:
     theirs = {name: m for name, m in vars_of(AsyncClient).items() if not name.startswith("_")}
     mine = {**methods(), "close": Client.close}
     assert set(theirs) - set(mine) <= {"stream_jobs"}

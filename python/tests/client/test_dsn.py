@@ -30,7 +30,7 @@ SHOP = "host=db dbname=shop user=app"
         ("jdbc:postgresql:shop", "host=localhost dbname=shop"),
     ],
 )
-def test_forms(given, meant):
+def test_connection_string_formats_are_converted(given, meant):
     assert conninfo_to_dict(resolve(given)) == conninfo_to_dict(meant)
     assert resolve(resolve(given)) == resolve(given)
 
@@ -53,7 +53,7 @@ def test_forms(given, meant):
         "host=db;password=hunter",
     ],
 )
-def test_a_refusal_has_no_password(given):
+def test_an_error_shows_no_password(given):
     with pytest.raises(psycopg.ProgrammingError) as refused:
         resolve(given)
     assert "hunter" not in "".join(traceback.format_exception(refused.value))

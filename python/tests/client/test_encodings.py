@@ -42,7 +42,7 @@ def client(database: tuple[str, str]) -> Iterator[Client]:
         client.drop_queue(WORDS, force=True)
 
 
-def test_a_whole_life(client: Client) -> None:
+def test_a_job_lifecycle_in_each_encoding(client: Client) -> None:
     payload = {WORDS: [WORDS, 1]}
     jobs = [
         client.enqueue_job(
@@ -76,7 +76,9 @@ def test_stripes_come_from_utf_8(client: Client, database: tuple[str, str], key:
     assert stripe == hashlib.sha256(key.encode()).digest()[0]
 
 
-def test_what_the_database_cannot_store(client: Client, database: tuple[str, str]) -> None:
+def test_text_outside_the_database_encoding_is_refused(
+    client: Client, database: tuple[str, str]
+) -> None:
     encoding, _ = database
     if encoding == "LATIN1":
         with pytest.raises(pg.UntranslatableCharacter):
@@ -119,7 +121,7 @@ def test_a_connection_without_an_encoding_is_refused(database: tuple[str, str]) 
         Client(connection=conn).list_queues()
 
 
-def test_a_key_that_is_no_utf_8(client: Client, database: tuple[str, str]) -> None:
+def test_a_key_that_is_not_valid_utf_8(client: Client, database: tuple[str, str]) -> None:
     """Only SQL_ASCII takes any bytes, but not for a key: keys are ordered as UTF-8."""
     encoding, dsn = database
     with psycopg.connect(dsn, autocommit=True, client_encoding=encoding) as conn:

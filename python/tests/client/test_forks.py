@@ -16,6 +16,8 @@ from psycopg_pool import ConnectionPool
 
 from pgbaton import AsyncClient, Client, Worker, current_job, task
 
+pytestmark = pytest.mark.slow
+
 
 def in_child(work: Callable[[], object]) -> int:
     """What a forked process exits with: 0 unless it raises."""
@@ -39,7 +41,7 @@ def backend(client: Client | AsyncClient) -> int:
     return own._connection.info.backend_pid
 
 
-def test_a_client_of_a_dsn_connects_anew(dsn: str) -> None:
+def test_a_dsn_client_reconnects_after_a_fork(dsn: str) -> None:
     with Client(dsn) as client:
         client.create_queue("q")
         theirs = backend(client)
@@ -169,7 +171,7 @@ def test_an_async_client_in_a_child_with_a_loop_of_its_own(dsn: str) -> None:
     asyncio.run(parent())
 
 
-def test_a_worker_made_before_the_fork_is_another_in_each_process(dsn: str) -> None:
+def test_a_worker_gets_a_new_identity_in_each_forked_process(dsn: str) -> None:
     worker = Worker(dsn)
     done: list[Any] = []
 

@@ -58,6 +58,7 @@ def test_pretty_lays_out_as_json_dumps_does(value: Any) -> None:
     assert pretty(json.dumps(value, ensure_ascii=False)) == wanted
 
 
+@pytest.mark.slow
 @given(written())
 @example(PAYLOAD)
 @example(LISTED)
@@ -71,12 +72,13 @@ def test_no_digit_is_changed(text: str) -> None:
     assert exactly(whole) == {"a": [wanted, "1"], "b": [wanted]}
 
 
+@pytest.mark.slow
 @given(written())
 @example(PAYLOAD)
 @example('{"a": 1, "a": 1e400, "b": {}}')
 @example(" { } ")
 @example('\n{"":[1.10 , -0.0]\t,"\\u0061" :1E5}\r')
-def test_members_are_the_texts_between(text: str) -> None:
+def test_members_keep_their_original_text(text: str) -> None:
     wanted = exactly(text)
     found = members_of(text)
     if not isinstance(wanted, dict):
@@ -104,14 +106,14 @@ def test_numbers_one_by_one(number: str) -> None:
         *("NaN", "-Infinity", "[Infinity]", '{"a":NaN}', '"\n"', '"\\x"', '"\\u12"'),
     ],
 )
-def test_what_is_no_json_is_refused(text: str) -> None:
+def test_invalid_json_is_refused(text: str) -> None:
     with pytest.raises(ValueError):  # noqa: PT011
         checked(text)
     with pytest.raises(ValueError):  # noqa: PT011
         members_of(text)
 
 
-def test_what_is_nested_too_deeply_is_refused() -> None:
+def test_too_deeply_nested_json_is_refused() -> None:
     for text in ("[" * 100_000, '{"a":' * 100_000):
         with pytest.raises(RecursionError):
             checked(text)

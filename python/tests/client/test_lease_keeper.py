@@ -73,7 +73,7 @@ def test_a_claim_is_extended_when_a_third_of_its_shortest_lease_is_over() -> Non
 
 
 @pytest.mark.parametrize("at", ["2027-03-28 00:59:50+00:00", "2027-10-31 00:59:50+00:00"])
-def test_a_lease_across_a_change_of_clocks_is_as_long_as_any(at: str) -> None:
+def test_a_clock_change_does_not_alter_a_lease(at: str) -> None:
     """Instants are in the session's time zone, and Python subtracts what its clocks show."""
 
     async def story(s: Story) -> None:
@@ -87,7 +87,7 @@ def test_a_lease_across_a_change_of_clocks_is_as_long_as_any(at: str) -> None:
     told(story)
 
 
-def test_each_claim_has_a_time_of_its_own() -> None:
+def test_each_claim_has_its_own_renewal_time() -> None:
     async def story(s: Story) -> None:
         s.claim(claimed(1, 7, 30))
         s.now = 1005
@@ -101,7 +101,7 @@ def test_each_claim_has_a_time_of_its_own() -> None:
     told(story)
 
 
-def test_what_is_held_no_more_is_not_extended() -> None:
+def test_a_released_job_is_not_extended() -> None:
     async def story(s: Story) -> None:
         s.claim(claimed(1, 7), claimed(2, 7))
         s.claim(claimed(3, 8))
@@ -163,7 +163,7 @@ def test_a_claim_that_is_made_while_others_are_extended_is_kept() -> None:
     told(story)
 
 
-def test_what_goes_while_others_are_extended_is_left_alone() -> None:
+def test_a_job_released_during_a_renewal_is_left_alone() -> None:
     async def story(s: Story) -> None:
         for token in range(10):
             s.claim(claimed(token, token))
@@ -180,7 +180,7 @@ def test_what_goes_while_others_are_extended_is_left_alone() -> None:
     told(story)
 
 
-def test_not_more_is_remembered_than_twice_what_is_held() -> None:
+def test_memory_is_bounded_by_twice_the_held_jobs() -> None:
     async def story(s: Story) -> None:
         for token in range(1000):
             s.held = s.held[-4:]
@@ -190,7 +190,7 @@ def test_not_more_is_remembered_than_twice_what_is_held() -> None:
     told(story)
 
 
-def test_some_want_to_know_more_often() -> None:
+def test_the_renewal_interval_can_be_shortened() -> None:
     async def story(s: Story) -> None:
         s.claim(claimed(1, 7, 300))
         assert s.leases.due == 1010

@@ -108,7 +108,7 @@ def test_an_async_client(admin, producer_dsn):
 
 
 @pytest.mark.parametrize(("token", "error"), [("short", ValueError), (None, TypeError)])
-def test_a_bad_token(token, error):
+def test_a_bad_result_token_is_refused(token, error):
     with pytest.raises(error, match="token"):
         next_day.with_result_token(token)
     with pytest.raises(error, match="token"):

@@ -98,7 +98,7 @@ def test_the_deepest_payload_is_read_by_a_worker(client: Client) -> None:
     assert claim(client).payload == nested(499)
 
 
-def test_thousands_of_levels(client: Client, dsn: str) -> None:
+def test_a_payload_nested_thousands_of_levels_deep(client: Client, dsn: str) -> None:
     """From Python nothing is sent; from SQL it is refused, or no worker in Python could read it."""
     with pytest.raises(RecursionError):
         client.enqueue_job("q", nested(5_000))

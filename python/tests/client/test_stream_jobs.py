@@ -1,4 +1,4 @@
-"""StreamJobs of specification c: a named test for each of its postconditions and effects."""
+"""stream_jobs: assignment, capacity, leases and how a stream ends."""
 
 from __future__ import annotations
 
@@ -113,7 +113,7 @@ def has_sleeper(conn: Conn, count: int = 1) -> bool:
 @pytest.mark.parametrize(
     "options", [{"worker_id": ""}, {"max_assigned_jobs": 0}, {"max_assigned_jobs": -1}]
 )
-def test_precondition_assignee_and_capacity(
+def test_a_stream_needs_an_assignee_and_a_capacity(
     dsn: str, client: Client, options: dict[str, Any]
 ) -> None:
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
@@ -188,6 +188,7 @@ def test_jobs_are_selected_oldest_first(dsn: str, client: Client) -> None:
     run(dsn, story)
 
 
+@pytest.mark.slow
 def test_assigned_jobs_never_exceed_the_capacity(dsn: str, client: Client, conn: Conn) -> None:
     client.enqueue_batch("c", range(40))
     seen: list[int] = []
@@ -239,7 +240,8 @@ def test_jobs_pending_at_the_start_are_found(dsn: str, client: Client) -> None:
     run(dsn, story)
 
 
-def test_it_blocks_until_jobs_are_enqueued(dsn: str, client: Client, conn: Conn) -> None:
+@pytest.mark.slow
+def test_a_stream_blocks_until_jobs_are_enqueued(dsn: str, client: Client, conn: Conn) -> None:
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
         consumer = consume()
         for count in (1, 2, 3):
@@ -251,7 +253,7 @@ def test_it_blocks_until_jobs_are_enqueued(dsn: str, client: Client, conn: Conn)
     run(dsn, story)
 
 
-def test_it_wakes_up_when_a_job_becomes_eligible_again(
+def test_a_stream_wakes_when_a_job_becomes_eligible_again(
     dsn: str, client: Client, conn: Conn
 ) -> None:
     job_id = client.enqueue_job("c")
@@ -362,6 +364,7 @@ ENDS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("by_another", [False, True], ids=["own call", "another client"])
 @pytest.mark.parametrize("end", ENDS, ids=lambda end: end.__name__)
 def test_capacity_rises_however_a_job_ends(
@@ -396,6 +399,7 @@ TAKEN_BACK: dict[str, tuple[Any, ...]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("call", TAKEN_BACK)
 def test_jobs_that_the_client_takes_back_are_seen_at_once(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch, call: str
@@ -524,6 +528,7 @@ def test_capacity_falls_at_assignment_not_at_delivery(dsn: str, client: Client) 
     run(dsn, story)
 
 
+@pytest.mark.slow
 def test_leases_are_extended_while_the_stream_lives(dsn: str, client: Client, conn: Conn) -> None:
     job_id = client.enqueue_job("c")
 
@@ -566,9 +571,7 @@ def check_cleanup(client: Client, first: int, second: int) -> None:
     assert [job.id for job in client.claim_job_batch("next")] == [second]
 
 
-def test_cancelling_the_task_ends_the_stream_and_gives_back_what_was_not_delivered(
-    dsn: str, client: Client
-) -> None:
+def test_cancelling_the_task_releases_undelivered_jobs(dsn: str, client: Client) -> None:
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
         consumer = consume()
         ids = await undelivered(client, consumer)
@@ -580,7 +583,7 @@ def test_cancelling_the_task_ends_the_stream_and_gives_back_what_was_not_deliver
     run(dsn, story)
 
 
-def test_what_was_cancelled_and_not_delivered_is_stopped(dsn: str, client: Client) -> None:
+def test_an_undelivered_job_that_was_cancelled_is_stopped(dsn: str, client: Client) -> None:
     """It cannot go back, and would keep its key until its lease ends."""
 
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
@@ -635,7 +638,8 @@ def test_an_error_ends_the_stream(dsn: str, client: Client) -> None:
     run(dsn, story)
 
 
-def test_a_lost_connection_ends_the_stream_and_the_client_goes_on(
+@pytest.mark.slow
+def test_a_lost_connection_ends_the_stream_and_the_client_continues(
     dsn: str, client: Client, conn: Conn
 ) -> None:
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
@@ -692,6 +696,7 @@ def test_a_stream_that_is_cancelled_twice_is_not_kept(dsn: str, client: Client, 
     run(dsn, story)
 
 
+@pytest.mark.slow
 def test_a_stream_that_opens_while_the_client_closes_is_ended(
     dsn: str, client: Client, conn: Conn
 ) -> None:
@@ -746,7 +751,8 @@ class SlowAnswers:
                 await self.may_answer.wait()
 
 
-def test_a_job_that_comes_again_before_the_answer_to_its_failure_is_assigned(
+@pytest.mark.slow
+def test_a_job_reclaimed_before_its_failure_returns_stays_assigned(
     dsn: str, client: Client
 ) -> None:
     """Its lease is extended, and it takes its place."""
@@ -771,6 +777,7 @@ def test_a_job_that_comes_again_before_the_answer_to_its_failure_is_assigned(
     asyncio.run(program())
 
 
+@pytest.mark.slow
 def test_a_client_with_a_connection_polls(dsn: str, client: Client, conn: Conn) -> None:
     async def program() -> None:
         async with await psycopg.AsyncConnection.connect(dsn, autocommit=True) as own:
@@ -795,6 +802,7 @@ def listeners(conn: Conn) -> int:
     return int(row[0]) if row else 0
 
 
+@pytest.mark.slow
 def test_many_streams_share_one_listening_connection(dsn: str, client: Client, conn: Conn) -> None:
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
         consumers = [consume(f"w{n}", tags=[f"tag {n}"]) for n in range(20)]

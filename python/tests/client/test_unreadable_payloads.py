@@ -15,6 +15,9 @@ from psycopg.types.json import Jsonb
 
 from pgbaton import AsyncClient, Client, UnreadableJson, Worker
 
+pytestmark = pytest.mark.slow
+
+
 POISON = "[1" + "0" * 5000 + "]"
 """json.loads refuses to read integers of more than 4,300 digits."""
 
@@ -32,12 +35,12 @@ def poison(dsn: str, job_id: int) -> None:
         overwrite_payload(conn, job_id, POISON)
 
 
-def test_json_loads_cannot_read_it() -> None:
+def test_json_loads_cannot_read_the_payload() -> None:
     with pytest.raises(ValueError, match="4300 digits"):
         json.loads(POISON)
 
 
-def test_a_claim_has_all_its_jobs(client: Client, dsn: str) -> None:
+def test_a_claim_returns_unreadable_jobs_with_the_others(client: Client, dsn: str) -> None:
     ids = client.enqueue_batch("q", [1, 2, 3])
     poison(dsn, ids[1])
     first, bad, last = client.claim_job_batch("w")
@@ -52,7 +55,7 @@ def test_a_claim_has_all_its_jobs(client: Client, dsn: str) -> None:
     assert isinstance(client.list_dead_jobs("q")[0].payload, UnreadableJson)
 
 
-def test_what_was_stored_of_it_elsewhere(client: Client, dsn: str) -> None:
+def test_unreadable_results_values_and_schedules_are_wrapped(client: Client, dsn: str) -> None:
     """Results, key-values and schedules."""
     job_id = client.enqueue_job("q", keys_if_undelivered=[["a"]])
     [job] = client.claim_job_batch("w")
@@ -71,7 +74,9 @@ def test_what_was_stored_of_it_elsewhere(client: Client, dsn: str) -> None:
 
 @pytest.mark.parametrize("kind", ["async", "thread"])
 @pytest.mark.parametrize("queue", ["q", "f"])
-def test_a_worker_fails_it_alone(client: Client, dsn: str, kind: str, queue: str) -> None:
+def test_a_worker_fails_only_the_unreadable_job(
+    client: Client, dsn: str, kind: str, queue: str
+) -> None:
     ids = client.enqueue_batch(queue, [1, 2, 3], ["a", "b", "c"])
     poison(dsn, ids[1])
     worker, seen = Worker(dsn), list[Any]()
@@ -93,7 +98,7 @@ def test_a_worker_fails_it_alone(client: Client, dsn: str, kind: str, queue: str
     assert "cannot be read" in str(bad.error_message)
 
 
-def test_a_stream_fails_it_alone(client: Client, dsn: str) -> None:
+def test_a_stream_fails_only_the_unreadable_job(client: Client, dsn: str) -> None:
     ids = client.enqueue_batch("q", [1, 2, 3])
     poison(dsn, ids[1])
 
@@ -116,7 +121,9 @@ def test_a_stream_fails_it_alone(client: Client, dsn: str) -> None:
 
 
 @pytest.mark.parametrize("text", ["1e3999", "-1e3999", "1e-9000", "0." + "1" * 9000, "1e400"])
-def test_what_the_database_takes_is_read(client: Client, dsn: str, text: str) -> None:
+def test_every_payload_that_the_database_accepts_is_readable(
+    client: Client, dsn: str, text: str
+) -> None:
     with psycopg.connect(dsn) as conn:
         conn.execute("select pgbaton.enqueue_job('q', %s::jsonb)", [f'{{"a": [{text}]}}'])
     [job] = client.claim_job_batch("w")

@@ -167,7 +167,7 @@ def test_a_right_value_gets_as_far_as_the_connection() -> None:
 
 
 @pytest.mark.parametrize("name", WRONG_FIELDS)
-def test_it_is_said_which_job_has_a_wrong_type(name: str) -> None:
+def test_the_error_names_the_job_with_a_wrong_type(name: str) -> None:
     client = Client(NOWHERE)
     with pytest.raises(TypeError, match=f"^job 3: {name}: .*: pass "):
         client.enqueue_jobs("mail", [{}, {"priority": 5}, {name: WRONG_FIELDS[name]}, {"tags": 5}])  # type: ignore[misc]
@@ -177,18 +177,18 @@ def test_every_field_of_a_job_but_its_payload_is_tried() -> None:
     assert WRONG_FIELDS.keys() == set(get_type_hints(NewJob)) - {"payload"}
 
 
-def test_a_naive_instant() -> None:
+def test_a_naive_datetime_is_refused() -> None:
     with pytest.raises(ValueError, match="no time zone: pass an aware datetime"):
         Client(NOWHERE).enqueue_job("a", run_at=datetime(2030, 1, 1))
 
 
 @pytest.mark.parametrize("value", [0, 1, True, False])
-def test_what_is_true_or_false(value: Any) -> None:
+def test_values_accepted_as_booleans(value: Any) -> None:
     with pytest.raises(psycopg.OperationalError):
         Client(NOWHERE).blocked_keys(include_busy=value)
 
 
-def test_a_number_is_told_how_to_be_a_duration() -> None:
+def test_a_number_as_a_duration_is_refused_with_advice() -> None:
     with pytest.raises(TypeError) as raised:
         Client(NOWHERE).enqueue_job("a", delay=5)  # type: ignore[arg-type]
     assert str(raised.value) == (
@@ -256,7 +256,7 @@ WORKERS: dict[str, Callable[[], Any]] = {
 }
 
 
-def test_a_type_that_json_has_not_is_told_how_to_be_encoded() -> None:
+def test_a_non_json_type_is_refused_with_advice() -> None:
     client = Client(NOWHERE)
     with pytest.raises(TypeError, match=r"UUID is not JSON .*: convert it, or pass encode=Codec"):
         client.enqueue_job("mail", UUID(int=1))
@@ -277,7 +277,7 @@ def test_options_of_tasks_are_those_of_a_job() -> None:
 
 
 @pytest.mark.parametrize("name", ["tags", "queues", "job_types"])
-def test_a_text_is_no_list_for_a_stream(name: str) -> None:
+def test_a_stream_refuses_a_string_in_place_of_a_list(name: str) -> None:
     """Whose call is made later, with letters as its texts."""
 
     async def consume() -> None:
@@ -290,7 +290,7 @@ def test_a_text_is_no_list_for_a_stream(name: str) -> None:
 
 
 @pytest.mark.parametrize("case", WORKERS)
-def test_workers_and_what_handlers_raise(case: str) -> None:
+def test_workers_and_handler_exceptions_check_argument_types(case: str) -> None:
     with pytest.raises(TypeError, match=r" is not an? .*: pass | is one value: pass a list"):
         WORKERS[case]()
 
@@ -358,7 +358,7 @@ def test_run_names_the_argument(name: str) -> None:
         Worker().run(**{name: 5})
 
 
-def test_a_pool_of_the_other_kind() -> None:
+def test_sync_and_async_pools_are_not_interchangeable() -> None:
     pools = {Client: ConnectionPool(open=False), AsyncClient: AsyncConnectionPool(open=False)}
     for kind, other in ((Client, AsyncClient), (AsyncClient, Client)):
         kind(pool=pools[kind])
@@ -367,6 +367,6 @@ def test_a_pool_of_the_other_kind() -> None:
 
 
 @pytest.mark.parametrize("kind", [Client, AsyncClient])
-def test_a_connection_is_no_dsn(kind: type[Client | AsyncClient]) -> None:
+def test_a_connection_is_refused_as_a_dsn(kind: type[Client | AsyncClient]) -> None:
     with pytest.raises(TypeError, match=r"<object objec.*> is not a string: pass a str"):
         kind(object())  # type: ignore[arg-type]

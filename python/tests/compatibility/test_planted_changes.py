@@ -14,6 +14,8 @@ from compatibility.http_surface import metrics, openapi
 from compatibility.sql_surface import sql
 from pgbaton.cli import app
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def file(tmp_path):

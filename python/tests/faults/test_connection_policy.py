@@ -426,7 +426,7 @@ def test_only_an_idle_connection_is_tested_before_a_call(proxy, monkeypatch):
 
 @pytest.mark.parametrize("kind", [policy.WatchedConnection, policy.AsyncWatchedConnection])
 @pytest.mark.parametrize("succeeds", ["a later short attempt", "only the long attempt"])
-def test_connecting_goes_on_after_a_timeout(dsn, kind, succeeds, monkeypatch):
+def test_connecting_continues_after_a_timeout(dsn, kind, succeeds, monkeypatch):
     monkeypatch.setattr(policy, "CONNECT_TIMEOUT", 600)
     monkeypatch.setattr(policy, "ATTEMPT_TIMEOUT", 0.02)
     is_async = kind is policy.AsyncWatchedConnection

@@ -228,7 +228,7 @@ def test_a_server_that_dies_under_load_loses_nothing(server: Server, signal_name
         assert_sound(conn)
 
 
-def test_a_run_whose_stages_did_not_wait_for_the_disk_outlives_the_server(server: Server) -> None:
+def test_a_run_staged_asynchronously_survives_a_server_crash(server: Server) -> None:
     stage = (
         "select set_config('synchronous_commit', 'off', true),"
         " pgbaton.spark_stage('crash', %s, 0, %s, 'staged', array_fill('{}'::jsonb, array[5000]))"

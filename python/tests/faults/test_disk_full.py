@@ -115,7 +115,7 @@ def until_full(disk: Disk, enqueue: Callable[[int], list[int]]) -> int:
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_a_full_disk_loses_nothing_and_goes_on_with_space(
+def test_a_full_disk_loses_nothing_and_work_resumes_with_space(
     way: Callable[[], AbstractContextManager[Disk]],
 ) -> None:
     payload = os.urandom(50_000).hex()

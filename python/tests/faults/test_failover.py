@@ -49,7 +49,7 @@ def test_workers_go_on_at_the_standby_and_nothing_confirmed_is_lost(primary: Ser
             assert_sound(conn)
 
 
-def test_who_looks_may_look_at_a_standby(primary: Server) -> None:
+def test_monitoring_works_on_a_standby(primary: Server) -> None:
     with standby_of(primary, synchronous=True) as standby:
         with psycopg.connect(primary.dsn(), autocommit=True) as admin:
             admin.execute("alter role postgres set synchronous_commit = remote_apply")

@@ -101,7 +101,7 @@ def test_a_call_that_times_out_changes_nothing_and_works_afterwards(
     assert any(TIMED_OUT[setting] in counts for counts in outcomes.values())
 
 
-def test_read_only_transactions_refuse_what_writes_and_nothing_that_looks(dsn: str) -> None:
+def test_read_only_transactions_refuse_writes_and_allow_reads(dsn: str) -> None:
     outcomes: dict[str, set[str]] = {}
 
     def read_only_first(execute: Execute, connection: Connection, function: str, given: Any) -> Any:

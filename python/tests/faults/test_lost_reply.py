@@ -83,7 +83,7 @@ def test_enqueue_without_a_dedup_id_is_doubled(
     assert jobs(conn) == 2
 
 
-def test_complete_says_that_the_job_runs_no_more(
+def test_a_repeated_completion_reports_that_the_job_is_not_running(
     client: Client, lost: Callable[[Any], None]
 ) -> None:
     ids = client.enqueue_batch("orders", [1, 2, 3], ["a", "b", "c"])
@@ -102,7 +102,7 @@ def test_complete_says_that_the_job_runs_no_more(
     assert client.complete_claim(token) == 0
 
 
-def test_fail_counts_once(client: Client, lost: Callable[[Any], None]) -> None:
+def test_a_repeated_failure_counts_once(client: Client, lost: Callable[[Any], None]) -> None:
     job_id = client.enqueue_job("mail")
     token = client.claim_job_batch("w", ["mail"])[0].lease_token
     lost(lambda: client.fail_job(job_id, "no", token, retry_in="1 hour"))
@@ -112,7 +112,7 @@ def test_fail_counts_once(client: Client, lost: Callable[[Any], None]) -> None:
     assert (info.state, info.attempt, info.retry_count) == ("retry", 1, 1)
 
 
-def test_a_claim_that_nobody_heard_of_comes_back_when_its_lease_ends(
+def test_a_claim_with_a_lost_reply_is_recovered_at_lease_expiry(
     client: Client, lost: Callable[[Any], None], conn: Connection
 ) -> None:
     ids = client.enqueue_batch("orders", [1, 2], ["a", "a"])

@@ -102,7 +102,7 @@ def setting(server: Server, change: str) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("begins", ["before", "meanwhile"])
-def test_a_phase_that_only_reads(server: Server, begins: str) -> None:
+def test_maintain_survives_a_read_only_period(server: Server, begins: str) -> None:
     if begins == "meanwhile":
         with setting(server, "default_transaction_read_only = on"):
             running = upkeep(server)
@@ -118,7 +118,7 @@ def test_a_phase_that_only_reads(server: Server, begins: str) -> None:
         does_its_work(process, server)
 
 
-def test_an_error_that_nobody_foresaw(server: Server) -> None:
+def test_maintain_survives_an_unexpected_error(server: Server) -> None:
     """It is said, and the next call is made."""
     with upkeep(server) as process:
         does_its_work(process, server)
@@ -131,7 +131,7 @@ def test_an_error_that_nobody_foresaw(server: Server) -> None:
 
 
 @pytest.mark.parametrize("how", ["stopped", "killed"])
-def test_a_server_that_restarts(how: str) -> None:
+def test_maintain_survives_a_server_restart(how: str) -> None:
     with temporary_server(settings={"port": str(free_port())}) as own:
         install(own.dsn())
         with upkeep(own.dsn(tcp=True)) as process:
@@ -143,7 +143,7 @@ def test_a_server_that_restarts(how: str) -> None:
             does_its_work(process, own)
 
 
-def test_a_server_that_is_not_there_yet() -> None:
+def test_maintain_waits_for_the_server_to_start() -> None:
     with temporary_server(settings={"port": str(free_port())}) as own:
         install(own.dsn())
         dsn = own.dsn(tcp=True)
@@ -220,7 +220,7 @@ def test_a_primary_that_is_lost() -> None:
             does_its_work(process, standby)
 
 
-def test_a_call_that_hangs_as_it_is_told_to_end(server: Server) -> None:
+def test_maintain_exits_in_time_when_its_call_hangs(server: Server) -> None:
     """It ends within the ten seconds of the docs, and says that it has no answer."""
     with psycopg.connect(server.dsn()) as conn:  # a probe that could connect would end the call
         conn.execute(

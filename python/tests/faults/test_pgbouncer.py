@@ -127,7 +127,7 @@ def two_clients(dsn: str, prepare_threshold: int | None) -> Iterator[Client]:
         yield Client(pool=InTurn(one, other))
 
 
-def test_every_function_works_through_it(through: str) -> None:
+def test_every_function_works_through_pgbouncer(through: str) -> None:
     with each_call(lambda execute, *call: execute(*call)) as called:
         for client in two_clients(through, prepare_threshold=None):
             call_everything(client)
@@ -184,7 +184,7 @@ def test_a_transaction_keeps_its_connection(through: str) -> None:
 
 
 @pytest.mark.parametrize("way", ["polling", "listening past it", "default"])
-def test_the_worker_runtime_works_through_it(dsn: str, through: str, way: str, caplog) -> None:
+def test_the_worker_works_through_pgbouncer(dsn: str, through: str, way: str, caplog) -> None:
     """All its calls share one server connection with the producer's."""
     worker = Worker(through, listen=way != "polling", listen_dsn=None if way == "default" else dsn)
     worker.handler("mail")(lambda job: job.payload)

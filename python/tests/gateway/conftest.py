@@ -79,7 +79,7 @@ def client(gateway_dsn: str) -> Iterator[Client]:
 
 @pytest.fixture
 def queue(client: Client) -> Iterator[str]:
-    """A queue of the test's own, with b's settings."""
+    """A queue of the test's own, with the defaults of `pgbaton serve --queue`."""
     name = f"q{uuid.uuid4().hex[:8]}"
     client.create_queue(
         name, lease="30 seconds", backoff_schedule=["1 s", "5 s", "10 s"], max_attempts=4

@@ -90,7 +90,7 @@ def test_grants_narrow_a_caller_to_its_queues(
         assert narrow.ask("PUT", path, json={"maxRunning": 1}).status_code == may_set
 
 
-def test_a_token_is_lent_to_nobody_else(
+def test_a_caller_cannot_use_another_callers_lease_token(
     guarded: Served, client: Client, roles: dict[str, str]
 ) -> None:
     """By id alone a caller acknowledges what it got itself."""
@@ -113,6 +113,7 @@ def test_a_path_names_its_queue(guarded: Served, client: Client, path: str, queu
     assert shop.get(f"{path}/dlq/{job.id}")["errorMessage"] == "no"
 
 
+@pytest.mark.slow
 def test_pages_of_other_origins_may_not_call(gateway: Served, path: str) -> None:
     body = {"value": 1}
     for origin in ("https://evil.example", "null", "http://localhost:1"):
@@ -160,6 +161,7 @@ def test_answers_carry_a_strict_policy(gateway: Served) -> None:
     assert headers["x-content-type-options"] == "nosniff"
 
 
+@pytest.mark.slow
 def test_a_role_that_the_gateway_may_not_become_is_found_at_the_start(
     server_dsn: str, gateway_dsn: str, tokens_file: Path
 ) -> None:
@@ -175,7 +177,8 @@ def test_a_role_that_the_gateway_may_not_become_is_found_at_the_start(
             admin.execute(f"drop role {role}".encode())
 
 
-def test_everyone_is_let_in_on_loopback_only() -> None:
+@pytest.mark.slow
+def test_anonymous_access_is_limited_to_loopback() -> None:
     done = subprocess.run(
         [sys.executable, "-m", "pgbaton.cli", "serve", "--host", "0.0.0.0"],  # noqa: S104
         capture_output=True, text=True, check=False,
@@ -204,7 +207,7 @@ def test_a_port_that_is_taken_leaves_no_socket_open() -> None:
         ("[a]\nrole = 'r'\nsha256 = '{0}'\n[b]\nrole = 'r'\nsha256 = '{0}'\n", "the same token"),
     ],
 )
-def test_a_tokens_file_that_says_something_else(tmp_path: Path, text: str, said: str) -> None:
+def test_a_malformed_tokens_file_is_refused(tmp_path: Path, text: str, said: str) -> None:
     file = tmp_path / "tokens.toml"
     file.write_text(text.format("0" * 64))
     with pytest.raises(SettingsError, match=said):

@@ -126,7 +126,7 @@ def as_bytes(value: str | bytes) -> bytes:
 # Tokens ----------------------------------------------------------------------------------------
 
 
-def test_only_what_is_no_secret_is_open() -> None:
+def test_only_public_routes_need_no_token() -> None:
     assert {route.path for route in all_routes() if route.is_open} == OPEN
 
 
@@ -149,7 +149,8 @@ def test_no_route_is_answered_without_a_token_that_is_known(world: World) -> Non
     print(f"{count} requests without a known token")
 
 
-def test_paths_that_are_no_route_say_nothing_either(world: World) -> None:
+@pytest.mark.slow
+def test_unknown_paths_reveal_nothing_without_a_token(world: World) -> None:
     for path in ("/no", "/static", "/static/page.css/", "/ui", "/openapi.json/", "//"):
         for method in METHODS:
             assert ask(world.guarded, method, path, []).status_code == 401
@@ -197,8 +198,9 @@ def test_the_digest_sees_what_calls_change(world: World) -> None:
     assert world.contents() != after
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["HEAD", "OPTIONS"])
-def test_who_only_asks_what_there_is_changes_nothing(world: World, method: str) -> None:
+def test_probing_requests_change_nothing(world: World, method: str) -> None:
     """No message is taken, nobody lies down to sleep, nothing is recovered."""
     before = world.contents()
     asked = 0
@@ -255,6 +257,7 @@ def test_the_names_are_those_of_the_routes() -> None:
     assert {"static", "metrics", "ui", "openapi.json"} <= set(SHORT)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SHORT)
 @pytest.mark.sample(8)
 def test_a_queue_called_like_a_route_is_guarded_like_any(world: World, name: str) -> None:
@@ -304,7 +307,7 @@ def test_a_queue_called_like_a_route_is_guarded_like_any(world: World, name: str
         "http://localhost/mail/api/queue/poll",
     ],
 )
-def test_no_way_of_writing_a_path_leads_around_the_gate(world: World, target: str) -> None:
+def test_no_spelling_of_a_path_bypasses_authentication(world: World, target: str) -> None:
     """As they come over the wire: libraries tidy paths up."""
     before = world.contents()
     parts = urlsplit(world.guarded.url)

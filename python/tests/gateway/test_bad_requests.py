@@ -48,7 +48,7 @@ def path(queue: str) -> str:
         b"[" * 100_000,
     ],
 )
-def test_a_body_that_says_something_else(gateway: Served, path: str, body: bytes) -> None:
+def test_an_invalid_body_is_refused(gateway: Served, path: str, body: bytes) -> None:
     headers = {"Content-Type": "application/json"}
     assert gateway.status("POST", f"{path}/enqueue", content=body, headers=headers) == 400
     assert gateway.get(f"{path}/stats")["total"] == 0
@@ -74,7 +74,7 @@ def test_a_body_that_says_something_else(gateway: Served, path: str, body: bytes
         ({"keysIfUndelivered": [["a" * 1100]]}, "entry 1 is invalid"),
     ],
 )
-def test_of_a_list_the_answer_names_the_entry(
+def test_an_error_in_a_list_names_the_entry(
     gateway: Served, path: str, options: dict[str, Any], said: str
 ) -> None:
     answer = gateway.ask("POST", f"{path}/enqueue", json={"value": 1, "options": options})
@@ -96,7 +96,7 @@ def test_of_a_list_the_answer_names_the_entry(
         ({"id": "1", "leaseToken": 1}, 400),
     ],
 )
-def test_an_acknowledgement_of_nothing(
+def test_acknowledging_an_unknown_message(
     gateway: Served, path: str, body: dict[str, Any], status: int
 ) -> None:
     assert gateway.status("POST", f"{path}/ack", json=body) == status
@@ -128,7 +128,7 @@ def test_only_json_is_read(gateway: Served, path: str) -> None:
         ("PATCH", "listen", {"GET", "HEAD"}),
     ],
 )
-def test_another_method(
+def test_an_unsupported_method_is_refused(
     gateway: Served, path: str, method: str, where: str, allowed: set[str]
 ) -> None:
     answer = gateway.ask(method, f"{path}/{where}")
@@ -167,6 +167,7 @@ def test_unknown_paths_queues_and_messages(gateway: Served, path: str) -> None:
     assert gateway.status("GET", "/%00/api/queue/stats") == 400
 
 
+@pytest.mark.slow
 def test_an_oversized_body(guarded: Served, path: str) -> None:
     shop = guarded.of("shop")
     headers = {"Content-Type": "application/json"}
@@ -178,7 +179,7 @@ def test_an_oversized_body(guarded: Served, path: str) -> None:
     assert shop.json("POST", where, content=large[:9000] + b'"}', headers=headers)["ok"]
 
 
-def test_what_is_no_http_at_all(gateway: Served, path: str) -> None:
+def test_a_request_that_is_not_http(gateway: Served, path: str) -> None:
     host, port = gateway.url.removeprefix("http://").split(":")
     for said in (b"\x00\xff\r\n\r\n", b"GET\r\n\r\n", b"GET / HTTP/x\r\n\r\n"):
         with socket.create_connection((host, int(port))) as conn:
@@ -214,7 +215,9 @@ def test_a_message_that_replaces_another_one(gateway: Served, path: str) -> None
     assert gateway.status("POST", f"{path}/enqueue", json=body) == 409
 
 
-def test_no_message_beside_one_that_runs(gateway: Served, client: Client, queue: str) -> None:
+def test_a_message_that_conflicts_with_a_running_one_is_409(
+    gateway: Served, client: Client, queue: str
+) -> None:
     name = f"{queue} x"
     client.create_queue(name, "exclusive")
     options = {"onDuplicate": "replace"}

@@ -1,4 +1,4 @@
-"""The session of specification b: its own curl commands, against a running gateway."""
+"""The queue API of a running gateway, used with curl."""
 
 from __future__ import annotations
 
@@ -15,6 +15,9 @@ from serving import Served, messages, serving
 
 from pgbaton import Client
 
+pytestmark = pytest.mark.slow
+
+
 B = "http://localhost:8000"
 
 
@@ -28,7 +31,7 @@ def is_empty(gateway: Served, client: Client) -> None:
 
 
 class Shell:
-    """Runs commands as they stand in the specification, but for ids and the address."""
+    """Runs shell commands, with the ids and the address filled in."""
 
     def __init__(self, gateway: Served, client: Client, dsn: str) -> None:
         self._gateway = gateway

@@ -57,6 +57,7 @@ def test_a_stream_that_is_stuck_in_a_write_ends(cause, monkeypatch):
     asyncio.run(respond())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stop", [signal.SIGTERM, signal.SIGINT])
 def test_streams_work_and_end_in_a_fastapi_application(stop, client, gateway_dsn, queue, tmp_path):
     (tmp_path / "shop.py").write_text(APP.format(dsn=gateway_dsn))

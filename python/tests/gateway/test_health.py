@@ -16,7 +16,7 @@ def says(served: Served, path: str, text: str) -> bool:
     return served.ask("GET", path).text == text
 
 
-def test_a_gateway_says_that_it_is_there(gateway: Served, guarded: Served) -> None:
+def test_health_endpoints_answer(gateway: Served, guarded: Served) -> None:
     """Also to those who have no token."""
     for served in (gateway, guarded):
         for path, text in (("/healthz", "ok"), ("/readyz", "ready")):
@@ -36,7 +36,10 @@ def closing(server_dsn: str, make_database: Callable[[str], str], template: str)
         admin.execute(f"alter database {name} allow_connections true".encode())
 
 
-def test_it_is_not_ready_without_its_database_but_lives(closing: str, server_dsn: str) -> None:
+@pytest.mark.slow
+def test_without_its_database_the_gateway_is_live_but_not_ready(
+    closing: str, server_dsn: str
+) -> None:
     name = conninfo_to_dict(closing)["dbname"]
     as_user = make_conninfo(closing)
     with serving(as_user, "--cleanup-interval", "0") as served:

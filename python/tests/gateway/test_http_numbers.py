@@ -46,8 +46,9 @@ def said(served: Served, path: str) -> Any:
     return exactly(answer.text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("payload", [PAYLOAD, *NUMBERS])
-def test_what_is_sent_is_stored_as_sql_would(
+def test_numbers_are_stored_exactly(
     gateway: Served, path: str, payload: str, raw: psycopg.Connection[Any]
 ) -> None:
     found = stored(raw, enqueue(gateway, path, payload))
@@ -56,7 +57,7 @@ def test_what_is_sent_is_stored_as_sql_would(
     assert same_numbers(found, payload)
 
 
-def test_each_route_that_carries_a_value(
+def test_every_route_returns_exact_numbers(
     gateway: Served, client: Client, queue: str, path: str, raw: psycopg.Connection[Any]
 ) -> None:
     job_id = enqueue(

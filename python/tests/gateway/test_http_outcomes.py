@@ -21,7 +21,7 @@ def path(queue: str) -> str:
     return f"/{queue}/api/queue"
 
 
-def test_who_has_ended_is_told_at_once(
+def test_finished_messages_are_returned_at_once(
     gateway: Served, client: Client, queue: str, path: str
 ) -> None:
     assert gateway.get(f"{path}/outcomes") == []  # of none
@@ -45,7 +45,9 @@ def test_who_has_ended_is_told_at_once(
     assert (dead["state"], dead["errorMessage"]) == ("failed", "broke")
 
 
-def test_it_waits_until_all_have(gateway: Served, client: Client, queue: str, path: str) -> None:
+def test_the_request_waits_until_all_messages_finish(
+    gateway: Served, client: Client, queue: str, path: str
+) -> None:
     ids = [gateway.post(f"{path}/enqueue", {"value": n})["id"] for n in range(3)]
     query = "&".join(f"id={one}" for one in ids)
     found: list[list[dict[str, object]]] = []
@@ -94,7 +96,7 @@ class Asking:
         return answer
 
 
-def test_w01_over_http_a_message_that_ended_before(
+def test_a_message_that_finished_before_the_request(
     gateway: Served, client: Client, queue: str, path: str
 ) -> None:
     done = enqueued(gateway, path)
@@ -104,9 +106,7 @@ def test_w01_over_http_a_message_that_ended_before(
     assert found["state"] == "completed"
 
 
-def test_w02_over_http_a_message_that_goes_meanwhile(
-    gateway: Served, gateway_dsn: str, path: str
-) -> None:
+def test_a_message_removed_during_the_wait(gateway: Served, gateway_dsn: str, path: str) -> None:
     """Its state is null; when it was gone before, there is no such message."""
     asking = Asking(gateway, gateway_dsn, path).seen()
     with psycopg.connect(asking.dsn) as conn, Client(connection=conn) as at_once:
@@ -118,7 +118,8 @@ def test_w02_over_http_a_message_that_goes_meanwhile(
     assert gateway.status("GET", f"{path}/outcomes?id={asking.id}&wait=60") == 404
 
 
-def test_w03_over_http_the_time_is_over(gateway: Served, client: Client, path: str) -> None:
+@pytest.mark.slow
+def test_the_wait_times_out(gateway: Served, client: Client, path: str) -> None:
     message = enqueued(gateway, path)
     assert gateway.get(f"{path}/outcomes?id={message}&wait=1") == []
     client.cancel_jobs(job_ids=[int(message)])
@@ -136,7 +137,8 @@ def several_at_once(gateway: Served, conn: psycopg.Connection[Any], path: str) -
         return blocked_on_job_data(conn)
 
 
-def test_w04_over_http_the_connection_is_lost(
+@pytest.mark.slow
+def test_a_lost_database_connection_ends_the_wait(
     gateway: Served, gateway_dsn: str, client: Client, path: str
 ) -> None:
     """A request whose call is cut off ends with 503 and may be sent again."""
@@ -165,17 +167,20 @@ def test_w04_over_http_the_connection_is_lost(
         ("&".join(f"id={n}" for n in range(1, 102)), 400),
     ],
 )
-def test_what_is_wrong_is_said(gateway: Served, path: str, query: str, status: int) -> None:
+def test_invalid_requests_are_explained(
+    gateway: Served, path: str, query: str, status: int
+) -> None:
     assert gateway.status("GET", f"{path}/outcomes?{query}") == status
 
 
-def test_only_of_messages_of_the_queue(gateway: Served, client: Client, path: str) -> None:
+def test_outcomes_are_limited_to_the_queue(gateway: Served, client: Client, path: str) -> None:
     client.create_queue("elsewhere")
     job = client.enqueue_job("elsewhere")
     assert gateway.status("GET", f"{path}/outcomes?id={job}") == 404
     assert gateway.status("GET", f"{path}/outcomes?id=999999") == 404
 
 
+@pytest.mark.slow
 def test_needs_the_role_of_a_monitor(guarded: Served, path: str) -> None:
     till = guarded.of("till")
     message_id = till.post(f"{path}/enqueue", {"value": 1})["id"]

@@ -73,7 +73,7 @@ def test_a_message_waits_for_others(
 @pytest.mark.parametrize(
     ("on_failed", "state"), [("wait", None), ("cancel", "unscheduled"), ("run", "active")]
 )
-def test_one_that_it_waits_for_fails(
+def test_a_message_whose_parent_fails(
     gateway: Served, client: Client, path: str, on_failed: str, state: str | None
 ) -> None:
     parent = put(gateway, path, backoffSchedule=[])
@@ -95,7 +95,7 @@ def test_one_that_it_waits_for_fails(
         ({"onFailed": 1}, 400, "onFailed is not a string"),
     ],
 )
-def test_what_is_wrong_with_them(
+def test_invalid_dependencies_are_refused(
     gateway: Served, path: str, options: dict[str, Any], status: int, error: str
 ) -> None:
     answer = gateway.ask("POST", f"{path}/enqueue", json={"value": 1, "options": options})
@@ -156,7 +156,7 @@ def test_a_limit_of_each_key(gateway: Served, client: Client, path: str, queue: 
         ({"perKey": 1}, "the body has 'perKey'"),
     ],
 )
-def test_what_is_wrong_with_limits(
+def test_invalid_limits_are_refused(
     gateway: Served, path: str, limits: dict[str, Any], error: str
 ) -> None:
     answer = gateway.ask("PUT", f"{path}/limits", json=limits)
@@ -228,7 +228,7 @@ def test_charts_begin_before_any_page_was_opened(
     assert all(before[0] < after[0] for before, after in pairwise(points))
 
 
-def test_who_may_not_look_is_not_looked_for_again() -> None:
+def test_a_role_without_read_access_is_not_polled_again() -> None:
     class Till:
         asked = 0
 

@@ -8,6 +8,7 @@ from types import SimpleNamespace
 from typing import Any, cast
 
 import psycopg
+import pytest
 
 from pgbaton._client.aio.client import AsyncClient
 from pgbaton._connection.listener import Listener
@@ -123,7 +124,7 @@ def test_a_bug_ends_the_streams_instead_of_leaving_them_without_messages() -> No
     asyncio.run(run())
 
 
-def test_a_message_that_comes_again_before_the_answer_to_its_rejection_is_kept() -> None:
+def test_a_message_reclaimed_before_its_rejection_returns_is_kept() -> None:
     """Rejected with a retry at once: the claim is faster than the answer to the rejection."""
 
     async def run() -> None:
@@ -171,6 +172,7 @@ def test_a_claim_that_was_lost_before_it_was_sent_is_not_sent() -> None:
     asyncio.run(run())
 
 
+@pytest.mark.slow
 def test_a_cancelled_message_whose_stream_ends_ends_no_other_stream() -> None:
     """The consumer rejected it just before: there is nothing left to acknowledge."""
 

@@ -19,7 +19,7 @@ def samples(served: Served) -> dict[tuple[str, frozenset[tuple[str, str]]], floa
     }
 
 
-def test_queues_and_streams(gateway: Served, client: Client, queue: str) -> None:
+def test_metrics_cover_queues_and_streams(gateway: Served, client: Client, queue: str) -> None:
     client.enqueue_batch(queue, range(3))
     with gateway.listen(f"/{queue}/api/queue/listen?capacity=2") as stream:
         assert [next(stream).name for _ in range(2)] == ["message"] * 2
@@ -32,6 +32,6 @@ def test_queues_and_streams(gateway: Served, client: Client, queue: str) -> None
         assert found["pgbaton_http_held_messages", of_queue] == 2
 
 
-def test_it_has_the_rights_of_the_caller(guarded: Served) -> None:
+def test_metrics_use_the_callers_privileges(guarded: Served) -> None:
     assert samples(guarded.of("shop"))["pgbaton_up", frozenset()] == 1
     assert guarded.of("till").status("GET", "/metrics") == 403

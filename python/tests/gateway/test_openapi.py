@@ -14,7 +14,7 @@ from pgbaton import _assemble
 from pgbaton.http import _queue
 
 
-def test_it_lists_the_endpoints_that_are_there(gateway: Served) -> None:
+def test_the_document_lists_every_endpoint(gateway: Served) -> None:
     listed = {
         (path, method.upper())
         for path, item in gateway.get("/openapi.json")["paths"].items()
@@ -29,7 +29,7 @@ def test_it_lists_the_endpoints_that_are_there(gateway: Served) -> None:
     assert listed == there
 
 
-def test_the_guide_lists_them_too() -> None:
+def test_the_guide_lists_every_endpoint() -> None:
     page = (_assemble.source_root() / "docs" / "http.md").read_text()
     listed = set(re.findall(r"^\| `(\w+) (/[^`?]*)", page, re.M))
     there = {

@@ -104,9 +104,7 @@ def others_are_served(served: Served) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("what", HALVES)
-def test_half_a_request_ends_after_the_bounded_time(
-    hasty: Served, client: Client, what: str
-) -> None:
+def test_an_incomplete_request_times_out(hasty: Served, client: Client, what: str) -> None:
     total = client.queue_stats("keyval")[0].total
     with others_are_served(hasty), connected(hasty) as connection:
         before = time.monotonic()
@@ -136,7 +134,7 @@ def test_half_a_request_ends_after_the_bounded_time(
         (STATS, b"G"),
     ],
 )
-def test_a_request_that_trickles_wins_no_time(hasty: Served, begun: bytes, drop: bytes) -> None:
+def test_a_trickling_request_gets_no_extra_time(hasty: Served, begun: bytes, drop: bytes) -> None:
     with others_are_served(hasty), connected(hasty) as connection:
         before = time.monotonic()
         connection.sendall(begun)
@@ -157,7 +155,7 @@ def trickled(connection: socket.socket, drop: bytes) -> bool:
     return False
 
 
-def test_hundreds_of_halves_keep_nobody_out(hasty: Served) -> None:
+def test_hundreds_of_incomplete_requests_block_nobody(hasty: Served) -> None:
     halves = [half for half in HALVES.values() if half] * 15
     with ExitStack() as stack, others_are_served(hasty):
         connections = [stack.enter_context(connected(hasty)) for _ in halves]
@@ -166,7 +164,7 @@ def test_hundreds_of_halves_keep_nobody_out(hasty: Served) -> None:
         assert all(b"HTTP/1.1" in rest(connection) for connection in connections)
 
 
-def test_requests_that_arrive_are_not_hurried(hasty: Served, client: Client, queue: str) -> None:
+def test_complete_requests_do_not_time_out(hasty: Served, client: Client, queue: str) -> None:
     """Neither a stream that is open for longer, nor a connection that is used again."""
     parts = urlsplit(hasty.url)
     again = http.client.HTTPConnection(str(parts.hostname), parts.port, timeout=TIMEOUT + SLACK)

@@ -43,7 +43,8 @@ def test_a_reader_holds_no_more_than_its_capacity(
         assert client.live_stats(queue)[0].processing == 3
 
 
-def test_who_does_not_read_holds_no_more_either(
+@pytest.mark.slow
+def test_a_stalled_reader_holds_no_more_than_its_capacity(
     gateway: Served, client: Client, queue: str, path: str
 ) -> None:
     """The messages are larger than all buffers between."""
@@ -62,7 +63,7 @@ def test_who_does_not_read_holds_no_more_either(
 
 
 @pytest.mark.proof
-def test_who_reads_nothing_is_cut_off(
+def test_a_stalled_reader_is_disconnected(
     gateway: Served, client: Client, queue: str, path: str
 ) -> None:
     client.enqueue_batch(queue, ["x" * 500_000] * 30)
@@ -76,7 +77,9 @@ def test_who_reads_nothing_is_cut_off(
             pass
 
 
-def test_all_streams_get_some(gateway: Served, client: Client, queue: str, path: str) -> None:
+def test_messages_are_spread_over_all_streams(
+    gateway: Served, client: Client, queue: str, path: str
+) -> None:
     with (
         gateway.listen(f"{path}/listen?capacity=5") as one,
         gateway.listen(f"{path}/listen?capacity=5") as two,
@@ -112,7 +115,7 @@ def test_one_connection_listens_for_all_streams(server_dsn: str, template: str) 
                 until(lambda: listeners() == 1)  # for a moment two, should it be replaced
 
 
-def test_what_was_not_acknowledged_goes_back_when_the_stream_ends(
+def test_unacknowledged_messages_are_released_when_the_stream_ends(
     gateway: Served, client: Client, queue: str, path: str
 ) -> None:
     ids = client.enqueue_batch(queue, range(4))
@@ -127,6 +130,7 @@ def test_what_was_not_acknowledged_goes_back_when_the_stream_ends(
     assert [message["attempts"] for message in again] == [1, 1, 1]
 
 
+@pytest.mark.slow
 def test_a_message_that_ends_its_streams_costs_attempts_at_last(
     gateway: Served, client: Client, queue: str, path: str, gateway_dsn: str
 ) -> None:
@@ -146,6 +150,7 @@ def test_a_message_that_ends_its_streams_costs_attempts_at_last(
         assert next(messages(stream))["attempts"] == 2
 
 
+@pytest.mark.slow
 def test_leases_are_extended_while_the_stream_lives(
     gateway: Served, client: Client, gateway_dsn: str
 ) -> None:
@@ -160,7 +165,8 @@ def test_leases_are_extended_while_the_stream_lives(
         assert client.get_job(job_id).attempt == 1
 
 
-def test_a_job_that_others_ended_leaves_room(
+@pytest.mark.slow
+def test_a_job_finished_elsewhere_frees_capacity(
     gateway: Served, client: Client, queue: str, path: str
 ) -> None:
     client.update_queue(queue, lease="3 seconds")
@@ -171,6 +177,7 @@ def test_a_job_that_others_ended_leaves_room(
         assert next(messages(stream))["id"] == str(second)
 
 
+@pytest.mark.slow
 def test_cancellation_is_told_and_acknowledged(
     gateway: Served, client: Client, path: str, queue: str
 ) -> None:
@@ -249,6 +256,7 @@ def test_a_stale_token_acknowledges_nothing(
     assert gateway.status("POST", f"{path}/ack", json={"id": new["id"]}) == 409
 
 
+@pytest.mark.slow
 def test_a_queue_that_is_dropped_ends_its_streams(gateway: Served, client: Client) -> None:
     name = f"gone{uuid.uuid4().hex[:8]}"
     client.create_queue(name)
@@ -261,6 +269,7 @@ def test_a_queue_that_is_dropped_ends_its_streams(gateway: Served, client: Clien
     assert gateway.status("GET", f"/{name}/api/queue/listen") == 404
 
 
+@pytest.mark.slow
 def test_stopping_the_gateway_gives_everything_back(
     client: Client, gateway_dsn: str, queue: str, path: str
 ) -> None:

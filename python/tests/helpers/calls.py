@@ -1,6 +1,8 @@
-"""What the pitfall tests do again and again."""
+"""Short sequences of calls that many tests of queue/ make."""
 
 from __future__ import annotations
+
+from typing import LiteralString
 
 from sessions import Session
 
@@ -27,3 +29,8 @@ def fail(worker: Session, claimed: dict[int, int], **options: object) -> str:
 
 def state(db: Session, job: int) -> str:
     return db.one("select state::text from pgbaton.jobs where id = %s", job)
+
+
+def limited(db: Session, limits: LiteralString, policy: str = "standard", queue: str = "q") -> None:
+    db.rows("select pgbaton.create_queue(%s, %s::pgbaton.queue_policy)", queue, policy)
+    db.rows(f"select pgbaton.set_queue_limits(%s, {limits})", queue)

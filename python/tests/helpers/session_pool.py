@@ -28,3 +28,22 @@ class SessionPool:
     def close(self) -> None:
         for session in self._idle:
             session.close()
+
+
+class WarmConnection:
+    """One autocommit connection that prepares many tests. It reconnects if a test ended it."""
+
+    def __init__(self, dsn: str) -> None:
+        self._dsn = dsn
+        self._conn = psycopg.connect(dsn, autocommit=True)
+
+    def get(self) -> psycopg.Connection:
+        try:
+            self._conn.execute("select")
+        except psycopg.OperationalError:
+            self._conn.close()
+            self._conn = psycopg.connect(self._dsn, autocommit=True)
+        return self._conn
+
+    def close(self) -> None:
+        self._conn.close()

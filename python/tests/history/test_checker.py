@@ -75,7 +75,7 @@ def test_jobs_of_a_key_one_after_the_other(story: Story) -> None:
     assert story.broken() == set()
 
 
-def test_one_holder(story: Story) -> None:
+def test_a_job_has_one_holder(story: Story) -> None:
     story.enqueue(1)
     first, second = story.claim(1), story.claim(1, process="bob")
     story.complete(1, second, "bob")
@@ -92,7 +92,7 @@ def test_one_holder_of_a_key(story: Story) -> None:
     assert story.broken() == {"one_holder"}
 
 
-def test_jobs_without_order_run_side_by_side(story: Story) -> None:
+def test_jobs_without_order_run_concurrently(story: Story) -> None:
     story.enqueue(1, 2, queue="standard")
     first = story.claim(1, queue="standard")
     second = story.claim(2, queue="standard", process="bob")
@@ -109,7 +109,7 @@ def test_jobs_without_order_run_side_by_side(story: Story) -> None:
         pytest.param("reset_running_jobs", id="all"),
     ],
 )
-def test_who_was_robbed_holds_nothing(story: Story, name: str) -> None:
+def test_a_job_taken_from_its_worker_is_not_held(story: Story, name: str) -> None:
     story.enqueue(1)
     story.claim(1)
     story.call(name, "operator", args={"worker": "ann", "queue": "block", "key": "k"})
@@ -246,7 +246,7 @@ def test_a_failed_job_holds_its_key(story: Story) -> None:
     assert story.broken() == {"order_per_key"}
 
 
-def test_a_failed_job_that_was_skipped_does_not(story: Story) -> None:
+def test_a_skipped_job_does_not_hold_its_key(story: Story) -> None:
     story.enqueue(1, 2)
     token = story.claim(1)
     story.call("fail_job", args={"job": 1, "token": token}, result="failed")
@@ -255,7 +255,7 @@ def test_a_failed_job_that_was_skipped_does_not(story: Story) -> None:
     assert story.broken() == set()
 
 
-def test_order_where_a_failed_job_lets_go(story: Story) -> None:
+def test_order_when_failed_jobs_release_their_key(story: Story) -> None:
     story.enqueue(1, 2, queue="continue")
     token = story.claim(1, queue="continue")
     story.call("fail_job", args={"job": 1, "token": token}, result="failed")
@@ -264,7 +264,7 @@ def test_order_where_a_failed_job_lets_go(story: Story) -> None:
     assert story.broken() == set()
 
 
-def test_order_of_first_claims_where_a_failed_job_lets_go(story: Story) -> None:
+def test_first_claim_order_when_failed_jobs_release_their_key(story: Story) -> None:
     story.enqueue(1, 2, queue="continue")
     story.complete(2, story.claim(2, queue="continue"))
     story.complete(1, story.claim(1, queue="continue"))
@@ -326,14 +326,14 @@ def test_no_job_lost(story: Story) -> None:
     assert story.broken() == {"no_job_lost"}
 
 
-def test_what_may_not_have_been_committed_may_be_missing(story: Story) -> None:
+def test_an_unconfirmed_enqueue_may_be_missing(story: Story) -> None:
     story.enqueue(1, 2)
     story.unanswered()
     story.jobs.clear()
     assert story.broken() == set()
 
 
-def test_a_commit_is_whole(story: Story) -> None:
+def test_a_commit_is_atomic(story: Story) -> None:
     story.enqueue(1, 2, queue="standard")
     story.unanswered()
     story.jobs.pop()
@@ -367,12 +367,12 @@ def test_counts_balance(story: Story) -> None:
     assert story.broken() == set()
 
 
-def test_a_job_from_nowhere(story: Story) -> None:
+def test_a_job_that_was_never_enqueued_is_detected(story: Story) -> None:
     story.jobs.append(Job(1, "standard", None, "uid 1", "completed", 1))
     assert story.broken() == {"counts_balance"}
 
 
-def test_ends_once(story: Story) -> None:
+def test_a_job_finishes_once(story: Story) -> None:
     story.enqueue(1)
     token = story.claim(1)
     story.complete(1, token)
@@ -405,7 +405,7 @@ def test_a_completion_that_was_rolled_back(story: Story) -> None:
     assert story.broken() == set()
 
 
-def test_fenced(story: Story) -> None:
+def test_stale_tokens_are_fenced(story: Story) -> None:
     story.enqueue(1)
     old = story.claim(1)
     story.now += LEASE
@@ -449,7 +449,7 @@ def test_a_job_given_back_keeps_its_attempt(story: Story) -> None:
         pytest.param(False, set(), id="workers are busy"),
     ],
 )
-def test_nothing_stuck(story: Story, is_hungry: bool, expected: set[str]) -> None:
+def test_stuck_jobs_are_detected(story: Story, is_hungry: bool, expected: set[str]) -> None:
     story.enqueue(1)
     for _ in range(5):
         story.call("probe", result=[["block", "k", 1, 0, "nobody holds the key"]])
@@ -480,7 +480,7 @@ def test_a_short_claim_beside_another_claim(story, end, error, expected):
 
 
 @pytest.mark.parametrize(("claims", "expected"), [(1, set()), (4, {"nothing_stuck"})])
-def test_a_stall_or_an_outage_is_no_wait(story, claims, expected):
+def test_a_stall_or_an_outage_does_not_count_as_waiting(story, claims, expected):
     waiting = [["block", "k", 1, 0, "ready"]]
     story.call("probe", result=waiting)
     story.now = 60
@@ -490,7 +490,7 @@ def test_a_stall_or_an_outage_is_no_wait(story, claims, expected):
     assert story.broken() == expected
 
 
-def test_a_short_wait_is_no_hang(story: Story) -> None:
+def test_a_short_wait_is_not_a_hang(story: Story) -> None:
     story.enqueue(1)
     story.call("probe", result=[["block", "k", 1, 0, "nobody holds the key"]])
     story.claim()
@@ -499,7 +499,7 @@ def test_a_short_wait_is_no_hang(story: Story) -> None:
     assert story.broken() == set()
 
 
-def test_all_done(story: Story) -> None:
+def test_all_jobs_must_finish(story: Story) -> None:
     story.enqueue(1, 2)
     story.becomes(1, state="failed")
     story.becomes(2, state="waiting")
@@ -508,7 +508,7 @@ def test_all_done(story: Story) -> None:
     assert story.broken() == {"all_done"}
 
 
-def test_no_strange_error(story: Story) -> None:
+def test_unexpected_errors_are_detected(story: Story) -> None:
     story.enqueue(1)
     story.complete(1, 1, error="PB004")
     assert story.broken() == set()
@@ -516,7 +516,7 @@ def test_no_strange_error(story: Story) -> None:
     assert story.broken() == {"no_strange_error"}
 
 
-def test_narrowed_stay_within(story: Story) -> None:
+def test_restricted_roles_stay_within_their_queues(story: Story) -> None:
     narrowed = f"{NARROWED_PROCESSES[0]} life 1"
     story.enqueue(1)
     story.complete(1, story.claim(1, process=narrowed), narrowed)
@@ -526,7 +526,7 @@ def test_narrowed_stay_within(story: Story) -> None:
     assert story.broken() == {"narrowed_stay_within"}
 
 
-def test_a_queue_that_comes_and_goes(story: Story) -> None:
+def test_errors_of_a_queue_that_is_dropped_and_recreated(story: Story) -> None:
     story.call("enqueue_job", args={"queue": "temp", "jobs": [("gone", "k")]})
     story.call("drop_queue", args={"queue": "temp"}, error="PB008")
     assert story.broken() == set()
@@ -539,7 +539,7 @@ def test_every_rule_has_a_bad_history() -> None:
     assert [name for name in checker.RULES if f'{{"{name}"}}' not in mine] == []
 
 
-def test_a_call_without_a_second_line_was_not_answered(tmp_path: Path) -> None:
+def test_a_call_without_a_recorded_reply_is_unanswered(tmp_path: Path) -> None:
     lines = [
         {"n": 0, "process": "ann", "name": "one", "args": {}, "tx": None, "begin": 1.0},
         {"n": 0, "end": 2.0, "result": [[1]], "error": None},

@@ -19,19 +19,19 @@ def check(seconds: float, level: str | None = None) -> None:
 
 
 @pytest.mark.timeout(300)
-def test_a_short_run() -> None:
+def test_a_short_random_run_breaks_no_rule() -> None:
     check(12)
 
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("level", ["repeatable read", "serializable"])
 @pytest.mark.sample(1)
-def test_a_short_run_at_one_level(level: str) -> None:
+def test_a_random_run_at_one_isolation_level_breaks_no_rule(level: str) -> None:
     """Nobody is there who sees more than a snapshot of its own."""
     check(8, level)
 
 
 @pytest.mark.proof
 @pytest.mark.timeout(600)
-def test_a_long_run() -> None:
+def test_a_long_random_run_breaks_no_rule() -> None:
     check(120)

@@ -120,11 +120,11 @@ def test_a_planted_fault_is_caught(fault: Fault, make_database: Callable[[], str
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS)
-def test_a_scenario_holds_in_the_sound_functions(scenario: str, dsn: str) -> None:
+def test_each_scenario_passes_without_a_fault(scenario: str, dsn: str) -> None:
     play(scenario, dsn)
 
 
-def test_a_fault_is_not_planted_in_nothing() -> None:
+def test_planting_fails_if_the_text_is_missing() -> None:
     lost = Fault("lost", "_promote", (("limit 99", "limit 2"),), "machine")
     with pytest.raises(ValueError, match="lost: _promote has 0 times: limit 99"):
         lost.planted(sound_script())

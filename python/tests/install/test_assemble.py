@@ -150,7 +150,7 @@ def test_a_source_tree_that_breaks_the_rules_is_refused(
         _assemble.statements(tree)
 
 
-def test_it_runs_as_a_script_without_our_packages(tmp_path: Path) -> None:
+def test_the_assembler_runs_without_installed_packages(tmp_path: Path) -> None:
     command = [sys.executable, "-I", "-S", _assemble.__file__, str(tmp_path)]
     subprocess.run(command, check=True)
     version = _assemble.version(_assemble.source_root())

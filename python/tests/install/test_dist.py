@@ -57,7 +57,7 @@ def test_the_archive_for_pgxn(
     } <= names
 
 
-def test_what_is_unfinished_is_refused(dist: ModuleType) -> None:
+def test_an_unfinished_release_is_refused(dist: ModuleType) -> None:
     found = "\n".join(dist.what_is_unfinished("9.9.9.dev0"))
     assert "pgbaton.control says 9.9.9.dev0" in found
     assert "CHANGELOG.md has no section [9.9.9.dev0]" in found

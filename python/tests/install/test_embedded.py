@@ -101,7 +101,7 @@ def test_the_dsn_survives_a_restart_unless_it_is_taken(server: Server) -> None:
 
 
 @pytest.mark.parametrize("throw_away", [False, True])
-def test_any_path_will_do(home: Path, throw_away: bool) -> None:
+def test_any_data_path_works(home: Path, throw_away: bool) -> None:
     name = 'it\'s "a" $HOME `b` \\c, é%s ' + "x" * 100
     with Server(home=home / ".." / name, durable=False, throw_away=throw_away) as server:
         assert ask(server.dsn(), "select 1") == 1
@@ -227,14 +227,14 @@ def test_a_with_statement_of_a_killed_process_ends_and_the_data_stays(home: Path
         assert ask(again.dsn(), "select 1") == 1
 
 
-def test_what_start_started_outlives_its_starter(home: Path) -> None:
+def test_a_started_server_outlives_its_starter(home: Path) -> None:
     program = "server = Server(home=Path(sys.argv[1]), durable=False); server.start(); tell(server)"
     with started_by_another_process(program, home) as server:
         server.end_starter(signal.SIGKILL)
         assert ask(Server(home=home).dsn(), "select 1") == 1
 
 
-def test_a_server_that_cannot_start_takes_nothing_of_others_along(home: Path) -> None:
+def test_a_failed_start_removes_nothing_of_other_servers(home: Path) -> None:
     home.mkdir()
     (home / "thesis.tex").write_text("precious")
     home.chmod(0o777)
@@ -318,7 +318,7 @@ def test_an_unfinished_initdb_is_not_taken_for_data(home: Path) -> None:
         assert ask(server.dsn(), "select 1") == 1
 
 
-def test_what_stops_the_server_from_starting_is_named(home: Path) -> None:
+def test_a_failed_start_names_its_cause(home: Path) -> None:
     with (
         pytest.raises(ServerError, match="unrecognized configuration parameter"),
         Server(home=home, durable=False, settings={"no_such_setting": "1"}),

@@ -53,6 +53,7 @@ def test_installing_twice_changes_nothing(empty_dsn: str) -> None:
     assert functions_in(empty_dsn) == len(_assemble.function_files(ROOT))
 
 
+@pytest.mark.slow
 def test_two_installers_at_once_do_not_collide(empty_dsn: str) -> None:
     with ThreadPoolExecutor(2) as pool:
         outcomes = list(pool.map(installer.install, [empty_dsn, empty_dsn]))
@@ -70,6 +71,7 @@ def test_two_databases_of_a_new_server_may_make_the_roles_at_once() -> None:
             assert list(pool.map(installer.install, dsns)) == ["installed", "installed"]
 
 
+@pytest.mark.slow
 def test_an_own_connection_is_used_and_left_as_it_was(empty_dsn: str) -> None:
     with psycopg.connect(empty_dsn, row_factory=dict_row) as conn:
         before = conn.execute("show search_path").fetchone()
@@ -86,6 +88,7 @@ def test_a_connection_inside_a_transaction_is_refused(empty_dsn: str) -> None:
             installer.install(conn)
 
 
+@pytest.mark.slow
 def test_a_failed_install_leaves_nothing(empty_dsn: str, monkeypatch: pytest.MonkeyPatch) -> None:
     whole = _assemble.statements(ROOT)
     monkeypatch.setattr(_assemble, "statements", lambda root: whole + "select 1 / 0;")
@@ -95,6 +98,7 @@ def test_a_failed_install_leaves_nothing(empty_dsn: str, monkeypatch: pytest.Mon
         assert installer.installed(conn) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", [installer.version(), "0.0.9"])
 def test_another_build_is_replaced_only_on_request(dsn: str, version: str) -> None:
     restamp(dsn, version)
@@ -122,13 +126,15 @@ def test_the_command_says_what_it_did(empty_dsn: str) -> None:
     assert (again.exit_code, again.stderr) == (0, f"pgbaton {version} is installed already\n")
 
 
+@pytest.mark.slow
 def test_one_command_installs_or_upgrades(empty_dsn):
     assert run("install", "--upgrade", "--dsn", empty_dsn).stderr.startswith("installed")
     restamp(empty_dsn, "0.1.0")
     assert run("install", "--upgrade", "--dsn", empty_dsn).stderr.startswith("upgraded")
 
 
-def test_the_command_does_not_drop_unasked(dsn: str) -> None:
+@pytest.mark.slow
+def test_the_command_drops_nothing_without_being_asked(dsn: str) -> None:
     with psycopg.connect(dsn) as conn:
         conn.execute("create table pgbaton.marker ()")
     refused = run("install", "--replace", "--dsn", dsn, input="n\n")
@@ -141,6 +147,7 @@ def test_the_command_does_not_drop_unasked(dsn: str) -> None:
         conn.execute("select from pgbaton.marker")
 
 
+@pytest.mark.slow
 def test_errors_are_one_sentence(dsn: str) -> None:
     restamp(dsn, "0.0.9")
     for arguments in (
@@ -165,6 +172,18 @@ def own_data(monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
         Server().stop()
 
 
+@pytest.mark.usefixtures("own_data")
+def test_the_embedded_database_starts_answers_and_stops() -> None:
+    started = run("db", "start")
+    assert functions_in(started.stdout.strip()) > 0
+    assert run("db", "dsn").stdout == started.stdout
+    psql = [sys.executable, "-m", "pgbaton.cli", "db", "psql", "--", "-Atc", "select 6 * 7"]
+    assert subprocess.run(psql, capture_output=True, text=True, check=True).stdout == "42\n"
+    assert run("db", "stop").exit_code == 0
+    assert not Server().is_running()
+
+
+@pytest.mark.slow
 @pytest.mark.usefixtures("own_data")
 def test_the_embedded_database_follows_the_checkout() -> None:
     assert run("db", "dsn").exit_code == 1
@@ -201,6 +220,7 @@ def test_the_embedded_database_follows_the_checkout() -> None:
     assert not Server().is_running()
 
 
+@pytest.mark.slow
 def test_a_server_of_the_user_is_used_but_never_dropped_or_stopped(
     dsn: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

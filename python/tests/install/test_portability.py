@@ -35,7 +35,7 @@ assert seen == [{"city": "K\\xf6ln"}] * 2, seen
 """
 
 
-def test_the_command_and_a_worker(dsn, tmp_path):
+def test_the_command_and_a_worker_run_in_a_limited_environment(dsn, tmp_path):
     file = tmp_path / "jobs.csv"
     file.write_text("city\nKöln\n", "utf-8")
     ascii_locale = {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}

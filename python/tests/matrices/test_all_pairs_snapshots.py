@@ -9,5 +9,5 @@ pytestmark = pytest.mark.slow
 @pytest.mark.proof
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("part", range(PARTS))
-def test_all_pairs(matrix: Matrix, part: int) -> None:
+def test_all_pairs_with_an_older_snapshot(matrix: Matrix, part: int) -> None:
     run_all_pairs(matrix, "snapshots", part)

@@ -19,7 +19,7 @@ Sound = Callable[[], None]
 @pytest.mark.parametrize("one_runs", [True, False])
 @pytest.mark.parametrize("same_lane", [True, False])
 @pytest.mark.parametrize("size", [1, 100])
-def test_a_claim_sets_it_aside(
+def test_a_claim_sets_a_broken_key_aside(
     db: Session, sound: Sound, one_runs: bool, same_lane: bool, size: int
 ) -> None:
     db.rows("select pgbaton.create_fifo_queue('q'), pgbaton.create_queue('other')")

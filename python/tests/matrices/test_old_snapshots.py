@@ -263,7 +263,7 @@ FOUND = [
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_pairs_that_were_wrong(matrix: Matrix, mode: str) -> None:
+def test_regression_pairs(matrix: Matrix, mode: str) -> None:
     named = {name: (name, statement) for name, statement in calls()}
     chosen: list[Cell] = [
         (named[f], named[g], mode, policy, named[then] if then else None)

@@ -55,7 +55,7 @@ def cells() -> list[tuple[Call, Call, str, str]]:
     ]
 
 
-def test_a_sample_and_each_call_again(matrix: Matrix) -> None:
+def test_sampled_calls_after_a_savepoint_rollback(matrix: Matrix) -> None:
     again = [(f, f, "read committed", "fifo") for f in calls()]
     pairs = seeded("savepoints").sample(cells(), 60)
     run(matrix, sampled(again + pairs, 30, "savepoints"))
@@ -63,6 +63,6 @@ def test_a_sample_and_each_call_again(matrix: Matrix) -> None:
 
 @pytest.mark.proof
 @pytest.mark.timeout(1800)
-def test_many_pairs(matrix: Matrix) -> None:
+def test_many_pairs_after_a_savepoint_rollback(matrix: Matrix) -> None:
     chosen = random.Random(16).sample(cells(), 2_000)
     run(matrix, chosen)

@@ -108,7 +108,9 @@ def compare(matrix: Matrix, odd: Session, group: str, chosen: list[tuple[Call, s
 
 
 @pytest.mark.parametrize("group", GROUPS)
-def test_some_calls_do_the_same(matrix: Matrix, open_session: Open, group: str) -> None:
+def test_sampled_calls_ignore_session_settings(
+    matrix: Matrix, open_session: Open, group: str
+) -> None:
     differed = [call for call in calls() if call[0].startswith("set_queue_limits")]
     chosen = [(call, "fifo") for call in differed + seeded(group).sample(calls(), 6)]
     compare(matrix, open_session(), group, chosen)
@@ -117,6 +119,8 @@ def test_some_calls_do_the_same(matrix: Matrix, open_session: Open, group: str) 
 @pytest.mark.proof
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("group", GROUPS)
-def test_each_call_does_the_same(matrix: Matrix, open_session: Open, group: str) -> None:
+def test_every_call_ignores_session_settings(
+    matrix: Matrix, open_session: Open, group: str
+) -> None:
     chosen = [(call, policy) for call in calls() for policy in POLICIES]
     compare(matrix, open_session(), group, chosen)

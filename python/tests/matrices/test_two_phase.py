@@ -72,7 +72,7 @@ def others_go_on(other: Session, queue: str) -> float:
 
 @pytest.mark.parametrize("end", ENDS)
 @pytest.mark.timeout(300)
-def test_each_call(matrix: Matrix, end: str) -> None:
+def test_every_call_works_in_a_prepared_transaction(matrix: Matrix, end: str) -> None:
     wrong = []
     chosen = sampled(calls(), 15, end)
     for call in chosen:
@@ -86,7 +86,7 @@ def test_each_call(matrix: Matrix, end: str) -> None:
     assert not wrong, "\n".join(wrong)
 
 
-def test_with_notifications_it_is_the_server_that_refuses(matrix: Matrix) -> None:
+def test_prepare_transaction_needs_notifications_off(matrix: Matrix) -> None:
     """What the docs say of the setting, and that it is needed at all."""
     scene = matrix.arrange("standard")
     for is_on in (True, False):

@@ -19,6 +19,9 @@ from psql_pages import run, steps
 
 from pgbaton import Client, Fail, Retry, _assemble
 
+pytestmark = pytest.mark.slow
+
+
 ROOT = _assemble.source_root()
 EXAMPLE = ROOT / "examples" / "ordered_webhooks.py"
 KEYS_OF_MANY = ["ann/order 17", "bob/order 17"]

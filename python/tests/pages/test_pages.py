@@ -26,6 +26,9 @@ from typer.testing import CliRunner
 from pgbaton import Client, _assemble
 from pgbaton.cli import app
 
+pytestmark = pytest.mark.slow
+
+
 ROOT = _assemble.source_root()
 DOCS = ROOT / "docs"
 TESTS = ROOT / "python" / "tests"

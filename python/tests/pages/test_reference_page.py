@@ -9,6 +9,9 @@ from sessions import Session
 
 from pgbaton import _assemble
 
+pytestmark = pytest.mark.slow
+
+
 ROOT = _assemble.source_root()
 
 

@@ -42,7 +42,7 @@ def token(db: Session) -> int:
     [60, pytest.param(600, marks=[pytest.mark.proof, pytest.mark.timeout(900)])],
 )
 @pytest.mark.parametrize("queue", ["standard", "fifo"])
-def test_an_old_snapshot_under_load(dsn: str, queue: str, batches: int) -> None:
+def test_claims_stay_cheap_under_an_old_snapshot(dsn: str, queue: str, batches: int) -> None:
     with psycopg.connect(dsn, autocommit=True) as observer, psycopg.connect(dsn) as old:
         db = Session(dsn, observer)
         db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", queue)
@@ -124,7 +124,7 @@ def test_a_key_with_many_finished_jobs_slows_down_no_other(dsn: str) -> None:
         db.close()
 
 
-def test_statistics_of_a_table_that_was_nearly_empty(dsn: str) -> None:
+def test_completion_stays_cheap_with_stale_statistics(dsn: str) -> None:
     """Completing then still finds its jobs by their token, not by reading the primary key."""
     with psycopg.connect(dsn, autocommit=True) as observer, psycopg.connect(dsn) as old:
         db = Session(dsn, observer)

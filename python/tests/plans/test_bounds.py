@@ -208,7 +208,9 @@ SIZES = {
 
 
 @pytest.mark.parametrize("kind", ["autovacuum", "empty"])
-def test_each_call(make_database: Callable[..., str], template: str, kind: str) -> None:
+def test_each_call_stays_within_its_read_bound(
+    make_database: Callable[..., str], template: str, kind: str
+) -> None:
     check(Databases(make_database, template, SMALL), kind, FEW_EXECUTIONS)
 
 
@@ -216,7 +218,7 @@ def test_each_call(make_database: Callable[..., str], template: str, kind: str) 
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("sizes", SIZES)
 @pytest.mark.parametrize("kind", KINDS)
-def test_each_call_often(
+def test_repeated_calls_stay_within_their_read_bounds(
     make_database: Callable[..., str], template: str, kind: str, sizes: str
 ) -> None:
     executions = ALL_EXECUTIONS if sizes == "many of all" else FEW_EXECUTIONS
@@ -248,7 +250,7 @@ def test_each_function_and_view_has_a_call(conn: psycopg.Connection[Any]) -> Non
     assert {call.of for call in calls().values()} == {*FUNCTIONS, *VIEWS} - exempt
 
 
-def test_what_reads_more_than_it_returns_says_so(conn: psycopg.Connection[Any]) -> None:
+def test_calls_that_read_more_than_they_return_document_it(conn: psycopg.Connection[Any]) -> None:
     plain = {name: call for name, call in calls().items() if name == call.of}
     for name, call in plain.items():
         if call.says_what_it_reads:

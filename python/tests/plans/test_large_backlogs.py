@@ -100,7 +100,9 @@ def assert_small(found: dict[str, list[Cost]], when: str) -> None:
 
 
 @pytest.mark.parametrize("jobs", SIZES)
-def test_claim_recover_promote_and_statistics(open_db: Callable[[], Session], jobs: int) -> None:
+def test_hot_calls_stay_cheap_with_any_backlog_and_statistics(
+    open_db: Callable[[], Session], jobs: int
+) -> None:
     """With statistics of nothing, in a session planned for nothing, then with true ones."""
     db = open_db()
     db.rows("analyze")

@@ -102,7 +102,7 @@ def test_each_call_that_takes_a_list_is_tried(conn: psycopg.Connection[Any]) -> 
 @pytest.mark.parametrize("is_one_lost", [False, True])
 @pytest.mark.parametrize("queue", ["s", "f"])
 @pytest.mark.parametrize("name", CALLS)
-def test_five_times_as_many_jobs(
+def test_cost_per_job_is_constant_for_longer_lists(
     counter: Counter, name: str, queue: str, is_one_lost: bool
 ) -> None:
     few = cost(counter, name, queue, FEW, is_one_lost)

@@ -87,7 +87,7 @@ def faults(counter, policies):
     return too_much(measured(counter, statements, [1]), about) + sorted(counter.compiled)
 
 
-def test_each_read(make_database, template):
+def test_each_read_stays_within_its_bound(make_database, template):
     with Databases(make_database, template, world.Sizes(300, 30, 6, 30, 12, 6)).none() as conn:
         counter = CompileCounter(conn)
         found = {"new": faults(counter, [])}

@@ -74,7 +74,9 @@ def costs(conn: psycopg.Connection[Any], analyzed: str) -> dict[str, list[Cost]]
 
 
 @pytest.mark.parametrize("analyzed", ["yes", "empty", "no"])
-def test_a_look_reads_what_ended_since(conn: psycopg.Connection[Any], analyzed: str) -> None:
+def test_a_poll_reads_only_newly_finished_jobs(
+    conn: psycopg.Connection[Any], analyzed: str
+) -> None:
     for name, found in costs(conn, analyzed).items():
         # The day's megabyte in which the last ones stand is read as a whole.
         worst = max(found, key=lambda cost: cost.rows)

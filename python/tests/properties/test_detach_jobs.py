@@ -105,7 +105,7 @@ INSERT = """
 @example(([Span(1, 64, 64, "active", 101, None)], [1, 64, 32, 32, 33], ["active"], True, 101))
 @example(([Span(1, 64, 64, "active", 101, None)], list(range(1, 65)), ["active"], True, None))
 @example(([Span(1, 64, 64, "active", 101, None)], [], ["active"], False, None))
-def test_carve_takes_the_jobs_and_leaves_the_rest_as_it_was(
+def test_detaching_jobs_leaves_the_others_unchanged(
     shared: psycopg.Connection[Any],
     case: tuple[list[Span], list[int], list[str], bool, int | None],
 ) -> None:

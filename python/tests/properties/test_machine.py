@@ -14,6 +14,6 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.timeout(1200)  # a failure is made as short as possible first, for five minutes at most
-def test_any_sequence_of_calls(shared: psycopg.Connection[Any]) -> None:
+def test_random_calls_agree_with_the_model(shared: psycopg.Connection[Any]) -> None:
     how = settings(max_examples=400 if IS_PROOF else 20, stateful_step_count=50)
     assert run_machine(shared, how) > 0

@@ -15,6 +15,9 @@ from psycopg import sql
 
 from pgbaton.install import install
 
+pytestmark = pytest.mark.slow
+
+
 GIVEN = """
     select 'relation', c.relname::text, g.grantee::regrole::text, g.privilege_type
     from pg_class as c cross join lateral aclexplode(c.relacl) as g
@@ -55,7 +58,7 @@ def given(conn: psycopg.Connection[Any]) -> set[tuple[str, ...]]:
 
 
 @pytest.mark.parametrize("grantee", ["public", "pgbaton_test_reporting", "pgbaton_producer"])
-def test_they_give_nothing_away(
+def test_default_privileges_grant_no_access(
     conn: psycopg.Connection[Any],
     make_database: Callable[..., str],
     reporting: str,

@@ -1,4 +1,4 @@
-"""Who is no superuser installs pgbaton on a server that does not have its roles yet."""
+"""Installing without superuser rights on a server that lacks pgbaton's roles."""
 
 from __future__ import annotations
 
@@ -26,7 +26,9 @@ def server() -> Iterator[Server]:
 
 
 @pytest.mark.parametrize("may_create_roles", [False, True])
-def test_the_roles_are_made_by_who_may(server: Server, may_create_roles: bool) -> None:
+def test_a_privileged_user_creates_the_missing_roles(
+    server: Server, may_create_roles: bool
+) -> None:
     with psycopg.connect(server.dsn(), autocommit=True) as admin:
         right = "createrole" if may_create_roles else "nocreaterole"
         admin.execute(f"create role installer login {right}".encode())

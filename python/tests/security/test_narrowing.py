@@ -76,10 +76,9 @@ def log_in(open_session: Open) -> Callable[..., Session]:
 Log = Callable[..., Session]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("action", CALLS)
-def test_set_role_does_not_leave_the_narrowing_of_the_login(
-    roles: Roles, log_in: Log, action: str
-) -> None:
+def test_set_role_keeps_the_logins_restriction(roles: Roles, log_in: Log, action: str) -> None:
     """Neither to a role of pgbaton nor to another one, from a role of its own or a group's."""
     group = roles.grant(roles.make(), "mail")
     free = roles.make(ROLE_FOR[action])
@@ -93,7 +92,7 @@ def test_set_role_does_not_leave_the_narrowing_of_the_login(
     assert log_in(free).refusal(CALLS[action]) is None  # type: ignore[arg-type]
 
 
-def test_who_is_narrowed_twice_may_do_what_both_may(roles: Roles, log_in: Log) -> None:
+def test_two_restrictions_intersect(roles: Roles, log_in: Log) -> None:
     one = roles.make("pgbaton_monitor")
     both = roles.make("pgbaton_monitor", one)
     roles.grant(one, "mail", "monitor")
@@ -109,7 +108,7 @@ def test_who_is_narrowed_twice_may_do_what_both_may(roles: Roles, log_in: Log) -
 
 
 @pytest.mark.parametrize("action", CALLS)
-def test_a_function_of_somebody_lends_its_caller_nothing(
+def test_a_definer_function_lends_its_caller_no_access(
     roles: Roles, log_in: Log, db: Session, action: str
 ) -> None:
     """Whether its owner is narrowed or not: nobody can see in the call whose function it is."""
@@ -139,7 +138,7 @@ def test_a_function_of_somebody_lends_its_caller_nothing(
     assert log_in(callers["nobody"][0]).refusal("select app.free()") is None
 
 
-def test_each_call_of_nobody_through_a_function_is_nothing(
+def test_a_caller_without_a_role_is_refused_through_a_definer_function(
     roles: Roles, log_in: Log, db: Session
 ) -> None:
     """Calls that are about no queue: those that would say or keep something."""
@@ -161,7 +160,9 @@ def test_each_call_of_nobody_through_a_function_is_nothing(
         assert session.refusal(f"select app.f{number}()") == "PB009", call  # type: ignore[arg-type]
 
 
-def test_to_administer_a_role_is_not_to_be_it(roles: Roles, log_in: Log, db: Session) -> None:
+def test_the_admin_option_on_a_role_is_not_membership(
+    roles: Roles, log_in: Log, db: Session
+) -> None:
     """Who makes the roles of tenants gets them with the admin option since PostgreSQL 16."""
     admin = roles.make("pgbaton_operator", options="login createrole")
     tenant = roles.make("pgbaton_operator")
@@ -174,7 +175,9 @@ def test_to_administer_a_role_is_not_to_be_it(roles: Roles, log_in: Log, db: Ses
     assert log_in(admin).refusal("select pgbaton.pause_queue('secret')") == "PB009"
 
 
-def test_who_may_not_operate_holds_up_no_producer(roles: Roles, log_in: Log, db: Session) -> None:
+def test_a_role_without_operator_rights_cannot_block_producers(
+    roles: Roles, log_in: Log, db: Session
+) -> None:
     tenant = log_in(roles.grant(roles.make("pgbaton_operator"), "mail"))
     tenant.never_waits()
     db.begin()

@@ -13,6 +13,9 @@ from internals import job_rows
 from psycopg import sql
 from sessions import Session
 
+pytestmark = pytest.mark.slow
+
+
 Open = Callable[[], Session]
 
 # Every call that a worker or an operator makes about a job that it knows the id or the token of.
@@ -152,7 +155,7 @@ def answer(session: Session, call: str, job: Job) -> object:
 
 
 @pytest.mark.parametrize("state", STATES)
-def test_a_job_of_another_queue_is_like_one_that_never_was(
+def test_a_job_of_another_queue_looks_nonexistent(
     db: Session, mallory: Session, state: str
 ) -> None:
     job = job_in(state, db)
@@ -164,7 +167,7 @@ def test_a_job_of_another_queue_is_like_one_that_never_was(
 
 
 @pytest.mark.parametrize("state", ["active", "cancelling", "failed"])
-def test_it_neither_waits_for_their_transactions_nor_holds_them_up(
+def test_a_restricted_role_neither_waits_for_nor_blocks_other_queues(
     db: Session, mallory: Session, open_session: Open, state: str
 ) -> None:
     job = job_in(state, db)
@@ -189,7 +192,7 @@ def test_it_neither_waits_for_their_transactions_nor_holds_them_up(
         mallory.rollback()
 
 
-def test_a_function_of_a_mightier_owner_does_not_widen_its_caller(
+def test_a_privileged_owners_function_does_not_widen_its_caller(
     db: Session, open_session: Open, narrow: str
 ) -> None:
     """Who is narrowed stays so in a security definer function of somebody who is not."""

@@ -358,6 +358,7 @@ def as_operator(own: Tenant) -> sql.Composable:
     return as_login(own) + sql.SQL("; set local role pgbaton_operator")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("attacker", "victim", "become", "number"),
     [
@@ -366,7 +367,7 @@ def as_operator(own: Tenant) -> sql.Composable:
         pytest.param("b", "a", as_operator, None, marks=pytest.mark.proof),
     ],
 )
-def test_one_learns_and_changes_nothing_of_the_other(
+def test_a_tenant_learns_and_changes_nothing_of_another(
     tenants: tuple[str, dict[str, Tenant]],
     attacker: str,
     victim: str,
@@ -393,7 +394,7 @@ def test_one_learns_and_changes_nothing_of_the_other(
     assert not attack.findings, "\n".join(attack.findings)
 
 
-def test_a_run_of_one_swallows_no_row_of_the_other(
+def test_run_ids_are_separate_per_tenant(
     tenants: tuple[str, dict[str, Tenant]],
 ) -> None:
     """Whatever its name, parts and data, and in which order they come."""
@@ -431,7 +432,7 @@ def test_a_run_of_one_swallows_no_row_of_the_other(
             conn.execute("reset session authorization")
 
 
-def test_names_of_workers_and_paths_are_each_ones_own(
+def test_worker_names_and_kv_paths_are_separate_per_tenant(
     tenants: tuple[str, dict[str, Tenant]],
 ) -> None:
     dsn, both = tenants

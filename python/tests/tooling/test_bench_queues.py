@@ -102,7 +102,7 @@ def batch(claimed: float, acking: float, index: int) -> Batch:
     ],
     ids=["order", "together"],
 )
-def test_the_check_of_order_finds_what_is_wrong(batches: list[Batch]) -> None:
+def test_the_order_check_detects_violations(batches: list[Batch]) -> None:
     verify_order(Pgbaton(), batches, lambda index: index)
     with pytest.raises(AssertionError):
         verify_order(Pgbaton(), batches, lambda index: 0)
@@ -152,7 +152,7 @@ def test_the_report_has_ratios_of_the_medians_that_were_measured() -> None:
     assert "| b=10, two calls / best package | 3.00 |" in text
 
 
-def test_a_report_keeps_what_is_not_measured_anew() -> None:
+def test_a_report_keeps_earlier_workloads() -> None:
     before, now = Results(), Results()
     for results, rate in ((before, 10), (now, 20)):
         results.add("drain_b1", "pgbaton", Run(rate, 1.0))

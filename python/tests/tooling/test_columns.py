@@ -43,14 +43,14 @@ def left_out() -> dict[str, set[frozenset[str]]]:
     return found
 
 
-def test_who_writes_live_jobs_names_every_column_or_says_why_not() -> None:
+def test_writers_of_live_jobs_name_every_column_or_give_a_reason() -> None:
     wanted: dict[str, set[frozenset[str]]] = {}
     for name, columns in NEVER.items():
         wanted.setdefault(name.split(",")[0], set()).add(frozenset(columns))
     assert left_out() == wanted
 
 
-def test_every_policy_has_its_story() -> None:
+def test_every_policy_has_a_scenario() -> None:
     types = (ROOT / "sql" / "schema" / "10_types.sql").read_text("utf-8")
     [body] = re.findall(r"create type pgbaton\.queue_policy as enum \((.*?)\)", types, re.DOTALL)
     policies = set(re.findall(r"'(\w+)'", body)) - {"standard", "fifo"}

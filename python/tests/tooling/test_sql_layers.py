@@ -42,7 +42,7 @@ def test_every_module_has_a_layer():
     assert set(MODULE_OF.values()) == set(LAYER_OF)
 
 
-def test_no_call_goes_up():
+def test_no_function_calls_a_higher_layer():
     assert upward_calls(calls()) == set()
 
 

@@ -36,7 +36,7 @@ def test_the_tree_is_clean(sql_text: ModuleType) -> None:
         ("    perform 1; ", "blanks at the end"),
     ],
 )
-def test_what_is_wrong_in_a_body_is_noticed(sql_text: ModuleType, line: str, said: str) -> None:
+def test_style_errors_in_a_body_are_noticed(sql_text: ModuleType, line: str, said: str) -> None:
     found = sql_text.wrong({FILE: FUNCTION.format(line)})
     assert said in "\n".join(found)
 

@@ -171,11 +171,11 @@ def test_the_pattern_chooses_files(run: Runner) -> None:
     assert "ok 1 - fine" in done.output
 
 
-def test_no_test_is_told_apart_from_success(run: Runner) -> None:
+def test_an_empty_run_is_not_a_success(run: Runner) -> None:
     assert run("-k", "nosuchfile", good=GOOD).code == 2
 
 
-def test_only_skipped_is_no_test(run: Runner) -> None:
+def test_a_run_of_only_skips_is_not_a_success(run: Runner) -> None:
     assert run(skip="select plan(1); select skip('because', 1);").code == 2
 
 

@@ -43,7 +43,7 @@ TOTALS = "select sum(completed), sum(failed_attempts) from pgbaton.job_totals(ma
 @pytest.mark.parametrize(
     "days", [6, pytest.param(120, marks=[pytest.mark.proof, pytest.mark.timeout(900)])]
 )
-def test_it_loses_nothing_and_converges(route, days):
+def test_an_aged_database_upgrades_without_loss(route, days):
     dsn = route.install(route.old, "aged")
     with psycopg.connect(dsn, autocommit=True) as conn, ThreadPoolExecutor(2) as threads:
         conn.execute("set jit = off")

@@ -67,7 +67,7 @@ def test_a_released_migration_stays_as_it_was(archive: Path) -> None:
     )
 
 
-def test_what_counts_as_changed() -> None:
+def test_changes_to_a_migration_are_detected() -> None:
     comment = MODEL.replace("A model.", "The model.").replace("Says", "# why\n    Tells")
     comment = comment.replace("    operations", "    # a comment\n    operations")
     assert changed({"1": MODEL}, {"1": comment, "2": MODEL}) == []

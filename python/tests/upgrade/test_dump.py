@@ -175,7 +175,7 @@ def lives_in_full(dsn: str) -> None:
 
 @pytest.mark.proof
 @pytest.mark.parametrize("below_xid", [3, 10**15])
-def test_watermarks_mean_no_harm_where_transactions_are_counted_otherwise(
+def test_watermarks_survive_a_restore_with_other_transaction_ids(
     below_xid: int, extension_server: ExtensionServer, tmp_path: Path
 ) -> None:
     """A server that a dump is restored to may be far ahead with its transaction ids, or behind."""

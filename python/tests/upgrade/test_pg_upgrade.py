@@ -60,7 +60,7 @@ def run(server: Server, account: Path, *command: object) -> None:
     assert done.returncode == 0, "\n".join([done.stdout[-2000:], done.stderr, *logs])
 
 
-def test_the_oldest_major_here_becomes_the_newest() -> None:
+def test_pg_upgrade_from_the_oldest_major_to_the_newest() -> None:
     assert BINDIRS[0].major < BINDIRS[-1].major, "needs two majors: apt-get install postgresql-15"
     with server_of(0) as old, server_of(-1) as new:
         old.start()

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 
 
 @routes(FROM_MAIN[0])
-def test_it_runs_before_the_rest_of_its_key(route):
+def test_a_retried_job_runs_before_the_rest_of_its_key(route):
     dsn = route.install(route.old, "reordered")
     with psycopg.connect(dsn, autocommit=True) as observer, closing(Session(dsn, observer)) as db:
         db.rows("select pgbaton.create_fifo_queue('q', 'continue', max_attempts => 1)")

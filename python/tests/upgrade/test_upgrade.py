@@ -105,7 +105,9 @@ def test_an_upgraded_database_is_like_a_fresh_one(route: Upgrade) -> None:
 
 
 @pytest.mark.parametrize("what", PLANTED)
-def test_the_digest_finds(what: str, extension_server: ExtensionServer, planted: str) -> None:
+def test_the_digest_detects_each_difference(
+    what: str, extension_server: ExtensionServer, planted: str
+) -> None:
     dsn = extension_server.server.dsn(dbname=planted)
     with psycopg.connect(dsn) as conn:
         before = frozen.facts(conn)
@@ -126,7 +128,7 @@ def planted(extension_server: ExtensionServer, tmp_path_factory: pytest.TempPath
     return "planted"
 
 
-def test_the_digest_fails_where_there_is_nothing(empty_dsn: str) -> None:
+def test_the_digest_fails_without_a_schema(empty_dsn: str) -> None:
     with psycopg.connect(empty_dsn) as conn:
         with pytest.raises(psycopg.errors.InvalidSchemaName):
             frozen.facts(conn)
@@ -150,7 +152,7 @@ def test_the_package_upgrades_what_it_finds(route: Upgrade) -> None:
 
 
 @routes(*TO_NEXT)
-def test_there_is_no_way_back(route, tmp_path):
+def test_a_downgrade_is_refused(route, tmp_path):
     dsn = route.install(route.new, "newer")
     if route.is_extension:
         with psycopg.connect(dsn) as conn, pytest.raises(psycopg.Error, match="which is newer"):

@@ -13,7 +13,7 @@ def events(caplog, name):
     return [r.getMessage() for r in caplog.records if r.__dict__.get("pgbaton_event") == name]
 
 
-def test_keys_that_order_nothing(dsn, client, caplog):
+def test_keys_without_effect_get_a_warning(dsn, client, caplog):
     client.create_queue("labels")
     client.set_setting("key_warning", "off", "labels")
     client.create_queue("short", "short")

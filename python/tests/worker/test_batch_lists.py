@@ -12,6 +12,9 @@ from pgbaton import Counts, Worker
 from pgbaton._runtime.lists import Lists
 from pgbaton.testing import run_jobs
 
+pytestmark = pytest.mark.slow
+
+
 HOUR = timedelta(hours=1)
 
 

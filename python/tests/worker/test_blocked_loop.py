@@ -10,6 +10,8 @@ from workers import PATIENCE, consumer_of, running, wait_for_state, wait_until
 
 from pgbaton import Counts, Worker
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch):

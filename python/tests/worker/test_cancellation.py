@@ -52,6 +52,7 @@ def test_an_async_handler_is_cancelled(client: Client, worker: Worker) -> None:
     assert seen == ["cleaned up"]
 
 
+@pytest.mark.slow
 def test_a_sync_handler_sees_that_it_should_stop(client: Client, worker: Worker) -> None:
     @worker.handler("orders")
     def handle(job: RunningJob) -> None:
@@ -72,6 +73,7 @@ def test_a_sync_handler_stops_by_an_exception(client: Client, worker: Worker) ->
     assert (job.state, job.error_message) == ("stopped", None)
 
 
+@pytest.mark.slow
 def test_a_process_handler_is_killed(client: Client, worker: Worker) -> None:
     worker.handler("orders", process=True)(process_handlers.work)
     # It says so itself when it hangs.
@@ -79,9 +81,8 @@ def test_a_process_handler_is_killed(client: Client, worker: Worker) -> None:
     assert (job.state, job.progress, job.current_stage) == ("stopped", 50, "hanging")
 
 
-def test_a_handler_that_did_not_look_is_believed_to_have_finished(
-    client: Client, worker: Worker
-) -> None:
+@pytest.mark.slow
+def test_a_handler_that_ignores_cancellation_completes(client: Client, worker: Worker) -> None:
     @worker.handler("orders")
     def handle(job: RunningJob) -> str:
         if job.payload == "hang":
@@ -92,6 +93,7 @@ def test_a_handler_that_did_not_look_is_believed_to_have_finished(
     assert (job.state, job.result) == ("completed", "all of it")
 
 
+@pytest.mark.slow
 def test_a_handler_that_fails_while_it_is_cancelled_is_stopped_with_its_error(
     client: Client, worker: Worker
 ) -> None:
@@ -108,8 +110,9 @@ def test_a_handler_that_fails_while_it_is_cancelled_is_stopped_with_its_error(
     assert "the cleanup failed" in (job.error_message or "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [ValueError("no"), pgbaton.Snooze("1 hour")])
-def test_a_job_that_was_cancelled_unheard_is_stopped(
+def test_a_job_cancelled_without_the_workers_knowledge_is_stopped(
     client: Client, worker: Worker, error: Exception
 ) -> None:
     """The handler ends with an outcome that a cancelled job does not take."""
@@ -127,7 +130,7 @@ def test_a_job_that_was_cancelled_unheard_is_stopped(
         wait_for_state(client, after, "completed")
 
 
-def test_progress_is_told_and_answered(client: Client, worker: Worker) -> None:
+def test_the_latest_progress_is_stored(client: Client, worker: Worker) -> None:
     """The latest of what is said gets through, also from an async handler."""
     go_on = threading.Event()
 

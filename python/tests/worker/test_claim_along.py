@@ -14,6 +14,8 @@ from workers import running, wait_for_state, wait_until
 
 from pgbaton import AsyncClient, Client, RunningJob, Worker
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def calls(monkeypatch: pytest.MonkeyPatch):
@@ -44,7 +46,7 @@ def runs_of(client: Client, ids: list[int]) -> list[int]:
     return [client.get_job(job_id).attempt for job_id in ids]
 
 
-def test_the_outcome_of_a_job_brings_the_next_one(dsn: str, client: Client, calls) -> None:
+def test_reporting_an_outcome_claims_the_next_job(dsn: str, client: Client, calls) -> None:
     worker = Worker(dsn, capacity=1, maintenance=False)
     worker.handler("mail")(lambda job: {"n": job.payload["n"]})
     ids = enqueue(client, 5)
@@ -55,7 +57,7 @@ def test_the_outcome_of_a_job_brings_the_next_one(dsn: str, client: Client, call
     assert runs_of(client, ids) == [1] * 5
 
 
-def test_the_room_of_several_jobs_is_filled_by_one_call(dsn: str, client: Client, calls) -> None:
+def test_one_call_refills_several_slots(dsn: str, client: Client, calls) -> None:
     """All four end while one connection is busy with nothing else, and the next four come."""
     together = threading.Barrier(4)
     worker = Worker(dsn, capacity=4, maintenance=False)
@@ -68,9 +70,7 @@ def test_the_room_of_several_jobs_is_filled_by_one_call(dsn: str, client: Client
     assert [call for call in calls if call[0] == 0] == [(0, 4)]
 
 
-def test_a_worker_that_has_found_all_sends_outcomes_at_once(
-    dsn: str, client: Client, calls
-) -> None:
+def test_a_worker_with_an_empty_queue_reports_at_once(dsn: str, client: Client, calls) -> None:
     go_on = [threading.Event() for _ in range(3)]
     worker = Worker(dsn, capacity=10, maintenance=False)
     worker.handler("mail")(lambda job: go_on[job.payload["n"]].wait(60) and None)
@@ -144,9 +144,7 @@ def deep(levels: int) -> list[Any]:
     return value
 
 
-def test_a_claim_that_fails_takes_no_outcome_back(
-    own_dsn: str, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_a_failed_claim_keeps_the_outcomes(own_dsn: str, caplog: pytest.LogCaptureFixture) -> None:
     """One of the worker's queues goes while its job runs; the other one goes on."""
     go_on = threading.Event()
     worker = Worker(own_dsn, capacity=1, maintenance=False)
@@ -166,7 +164,9 @@ def test_a_claim_that_fails_takes_no_outcome_back(
     assert "is waiting for queue news" in caplog.text
 
 
-def test_a_worker_that_stops_claims_nothing_along(dsn: str, client: Client, calls) -> None:
+def test_a_stopping_worker_claims_nothing_with_its_outcomes(
+    dsn: str, client: Client, calls
+) -> None:
     begun, go_on = threading.Event(), threading.Event()
     worker = Worker(dsn, capacity=1, maintenance=False)
 
@@ -205,7 +205,7 @@ def test_a_connection_that_breaks_during_the_call_loses_and_doubles_nothing(own_
     assert ran == ids
 
 
-def test_an_answer_that_is_lost_costs_its_jobs_a_lease(
+def test_jobs_of_a_lost_reply_return_after_their_lease(
     dsn: str, client: Client, conn, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The call was committed: the outcome stands, and what it claimed comes back."""

@@ -87,7 +87,7 @@ def test_every_payload_of_a_client_is_encoded(client: Client, encoding: Client) 
     assert the_payload(client, scheduled) == stored
 
 
-def test_what_is_left_out_stays_so(client: Client, dsn: str) -> None:
+def test_an_omitted_payload_is_not_encoded(client: Client, dsn: str) -> None:
     with Client(dsn, encode=lambda value: ["seen", value]) as encoding:
         assert the_payload(client, encoding.enqueue_job("mail")) == {}
         assert the_payload(client, encoding.enqueue_job("mail", None)) == ["seen", None]
@@ -124,7 +124,7 @@ def test_a_client_in_a_transaction_encodes(client: Client, dsn: str) -> None:
     assert the_payload(client, job_id) == {"weight": "2"}
 
 
-def test_what_cannot_be_encoded_is_named(client: Client, encoding: Client) -> None:
+def test_an_encoding_error_names_the_value(client: Client, encoding: Client) -> None:
     thing = Opaque()
     named = "a Opaque, cannot be encoded: Opaque cannot be encoded: add it to the codec"
     with pytest.raises(CodecError, match=f"the payload of a job of queue mail, type t, {named}"):
@@ -144,7 +144,7 @@ def test_what_cannot_be_encoded_is_named(client: Client, encoding: Client) -> No
     assert client.queue_stats("mail")[0].total == 0
 
 
-def test_what_an_encoder_makes_has_to_be_json(client: Client, dsn: str) -> None:
+def test_an_encoder_must_return_json(client: Client, dsn: str) -> None:
     with (
         Client(dsn, encode=lambda value: {value}) as encoding,
         pytest.raises(CodecError, match="a str, cannot be encoded: Object of type set is not JSON"),
@@ -153,7 +153,7 @@ def test_what_an_encoder_makes_has_to_be_json(client: Client, dsn: str) -> None:
     assert client.queue_stats("mail")[0].total == 0
 
 
-def test_coders_have_to_be_functions(dsn: str) -> None:
+def test_codecs_must_be_callable(dsn: str) -> None:
     for make in (Client, AsyncClient, Worker):
         with pytest.raises(TypeError, match="encode is 'json': pass a function"):
             make(dsn, encode="json")  # type: ignore[operator]
@@ -161,6 +161,7 @@ def test_coders_have_to_be_functions(dsn: str) -> None:
         Worker(dsn, decode=7)  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["async", "thread", "process"])
 def test_a_worker_decodes_and_encodes(client: Client, dsn: str, kind: str) -> None:
     worker = Worker(dsn, encode=wrap, decode=unwrap, shutdown_timeout=timedelta(0))
@@ -198,6 +199,7 @@ def test_a_worker_decodes_and_encodes(client: Client, dsn: str, kind: str) -> No
     assert (failure.job.payload, failure.is_final) == ([2], True)
 
 
+@pytest.mark.slow
 def test_a_result_that_cannot_be_encoded_fails_its_attempt(client: Client, dsn: str) -> None:
     worker = Worker(dsn, encode=wrap, shutdown_timeout=timedelta(0))
     worker.handler("mail")(lambda job: Opaque() if job.payload else None)
@@ -212,6 +214,7 @@ def test_a_result_that_cannot_be_encoded_fails_its_attempt(client: Client, dsn: 
     )
 
 
+@pytest.mark.slow
 def test_a_decoder_says_what_its_failure_means(client: Client, dsn: str) -> None:
     def decode(job: RunningJob) -> Any:
         if job.payload == "fail":
@@ -231,7 +234,7 @@ def test_a_decoder_says_what_its_failure_means(client: Client, dsn: str) -> None
     assert "LookupError: other" in (client.get_job(jobs["other"]).error_message or "")
 
 
-def test_tasks_pass_through_both(client: Client, dsn: str) -> None:
+def test_tasks_use_the_encoder_and_the_decoder(client: Client, dsn: str) -> None:
     @task("mail")
     def weigh(parcels: list[Parcel]) -> Decimal:
         return sum((parcel.weight for parcel in parcels), Decimal(0))
@@ -245,7 +248,7 @@ def test_tasks_pass_through_both(client: Client, dsn: str) -> None:
     assert client.get_job(job_id).result == wrap("3.5")
 
 
-def test_a_process_has_to_know_them(dsn: str) -> None:
+def test_process_handlers_need_module_level_codecs(dsn: str) -> None:
     worker = Worker(dsn, decode=lambda job: job.payload)
     with pytest.raises(TypeError, match="must be module-level functions for a process handler"):
         worker.handler("mail", process=True)(double)

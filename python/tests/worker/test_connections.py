@@ -106,7 +106,7 @@ def test_a_standby_runs_the_job_if_the_woken_worker_never_comes(
 LIBPQ = {"host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "password": "PGPASSWORD"}
 
 
-def test_without_a_dsn_the_environment_of_libpq_says_where(
+def test_without_a_dsn_libpq_variables_apply(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for name, value in conninfo_to_dict(dsn).items():
@@ -118,7 +118,7 @@ def test_without_a_dsn_the_environment_of_libpq_says_where(
         wait_for_state(client, client.enqueue_job("mail", "wake up"), "completed")
 
 
-def test_a_worker_wakes_up_for_what_is_due_later(
+def test_a_worker_wakes_for_a_scheduled_job(
     dsn: str, client: Client, conn: psycopg.Connection[Any]
 ) -> None:
     """Among it its own retries."""
@@ -269,7 +269,7 @@ def test_a_sleeping_worker_calls_maintenance(dsn: str, client: Client) -> None:
         wait_until(lambda: client.queue_stats("mail")[0].completed == 1)
 
 
-def test_polling_finds_work_that_nobody_told(
+def test_polling_finds_jobs_whose_notification_was_missed(
     dsn: str, client: Client, conn: psycopg.Connection[Any]
 ) -> None:
     """It listens, but who enqueues sees no sleeper."""
@@ -284,7 +284,7 @@ def test_polling_finds_work_that_nobody_told(
             wait_for_state(client, job_id, "completed")
 
 
-def test_a_worker_that_looks_for_work_takes_back_lost_jobs(
+def test_a_polling_worker_recovers_expired_jobs(
     dsn: str, client: Client, conn: psycopg.Connection[Any]
 ) -> None:
     """When nobody else does, and without run_maintenance."""
@@ -300,7 +300,7 @@ def test_a_worker_that_looks_for_work_takes_back_lost_jobs(
     assert client.get_job(job_id).attempt == 2
 
 
-def test_a_sleeping_worker_looks_with_one_call(
+def test_an_idle_worker_polls_with_one_call(
     dsn: str, client: Client, conn: psycopg.Connection[Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     calls: list[str] = []
@@ -319,7 +319,7 @@ def test_a_sleeping_worker_looks_with_one_call(
         wait_for_state(client, client.enqueue_job("mail"), "completed")
 
 
-def test_of_many_workers_one_does_the_upkeep_of_a_minute(
+def test_one_of_many_workers_runs_maintenance_each_minute(
     dsn: str, client: Client, conn: psycopg.Connection[Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """When that one has gone, another one does."""
@@ -400,7 +400,7 @@ def test_broken_maintenance_stops_no_jobs(own_dsn: str, caplog: pytest.LogCaptur
             wait_for_state(client, client.enqueue_job("mail"), "completed")
 
 
-def test_a_queue_that_is_dropped_is_missed_while_the_others_go_on(
+def test_a_dropped_queue_does_not_stop_the_others(
     dsn: str, client: Client, caplog: pytest.LogCaptureFixture
 ) -> None:
     worker = Worker(dsn)

@@ -19,7 +19,7 @@ async def in_pgbaton() -> None:
 
 
 @pytest.mark.parametrize("function", [in_a_library, in_pgbaton])
-def test_the_message_and_the_stack(dsn, client, function):
+def test_message_and_stack_name_the_applications_line(dsn, client, function):
     failing = task("mail", max_attempts=1)(function)
     job_id = failing.enqueue(client)
     worker = Worker(dsn)

@@ -62,6 +62,7 @@ def test_handlers_by_queue_and_job_type(client: Client, worker: Worker) -> None:
     assert client.get_job(last).result == "done"
 
 
+@pytest.mark.slow
 def test_any_callable_is_a_handler(client: Client, worker: Worker) -> None:
     class Called:
         def __call__(self, job: RunningJob) -> str:
@@ -85,6 +86,7 @@ def test_any_callable_is_a_handler(client: Client, worker: Worker) -> None:
         assert client.get_job(job_id).result == job_type.replace("partial", "called")
 
 
+@pytest.mark.slow
 def test_only_the_job_types_of_handlers_are_claimed(client: Client, worker: Worker) -> None:
     worker.handler("mail", "letter")(lambda job: None)
     worker.handler("orders")(lambda job: None)
@@ -143,11 +145,12 @@ def test_retry_fails_the_attempt_and_says_when_to_run_again(client: Client, work
     assert job.run_at - job.claimed_at > timedelta(minutes=59)
 
 
-def test_fail_is_for_good(client: Client, worker: Worker) -> None:
+def test_fail_is_permanent(client: Client, worker: Worker) -> None:
     job = ended(client, worker, raises(pgbaton.Fail("no such address")))
     assert (job.state, job.attempt, job.error_message) == ("failed", 1, "no such address")
 
 
+@pytest.mark.slow
 def test_fail_that_is_not_permanent_is_a_failed_attempt(client: Client, worker: Worker) -> None:
     job = ended(client, worker, raises(pgbaton.Fail("not now", permanent=False)))
     assert (job.state, job.error_message, job.retry_count) == ("retry", "not now", 1)
@@ -161,6 +164,7 @@ def test_snooze_costs_no_attempt(client: Client, worker: Worker) -> None:
     assert job.run_at - job.claimed_at > timedelta(minutes=59)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "says"),
     [
@@ -170,7 +174,7 @@ def test_snooze_costs_no_attempt(client: Client, worker: Worker) -> None:
     ],
 )
 @pytest.mark.parametrize("is_async", [False, True])
-def test_a_delay_that_is_none_fails_the_attempt_and_ends_no_worker(
+def test_an_invalid_delay_fails_only_the_attempt(
     client: Client, worker: Worker, error: Exception, says: str, is_async: bool
 ) -> None:
     job = ended(client, worker, raises(error), is_async)
@@ -178,12 +182,13 @@ def test_a_delay_that_is_none_fails_the_attempt_and_ends_no_worker(
     assert (job.error_message or "").startswith(says)
 
 
-def test_a_number_is_no_delay() -> None:
+def test_a_number_is_refused_as_a_delay() -> None:
     for wrong in (lambda: pgbaton.Snooze(5), lambda: pgbaton.Retry(after=5)):  # type: ignore[arg-type]
         with pytest.raises(TypeError, match="5 is not a duration"):
             wrong()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("said", "says"),
     [
@@ -196,7 +201,7 @@ def test_a_number_is_no_delay() -> None:
     ],
 )
 @pytest.mark.parametrize("is_async", [False, True])
-def test_progress_that_is_none_fails_the_attempt_and_ends_no_worker(
+def test_invalid_progress_fails_only_the_attempt(
     client: Client, worker: Worker, said: dict[str, Any], says: str, is_async: bool
 ) -> None:
     job = ended(client, worker, lambda job: job.report_progress(**said), is_async)
@@ -216,6 +221,7 @@ REFUSES_PROGRESS = """
 """
 
 
+@pytest.mark.slow
 def test_progress_that_the_database_refuses_ends_no_worker(
     own_dsn: str, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -236,6 +242,7 @@ def test_progress_that_the_database_refuses_ends_no_worker(
             wait_for_state(client, job_id, "completed")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_async", [False, True])
 @pytest.mark.parametrize("code", [0, 1, "bye"])
 def test_a_handler_that_exits_fails_its_job_only(
@@ -246,7 +253,8 @@ def test_a_handler_that_exits_fails_its_job_only(
     assert (job.error_message or "").startswith(f"SystemExit: {code}")
 
 
-def test_a_message_says_what_and_where(client: Client, worker: Worker) -> None:
+@pytest.mark.slow
+def test_an_error_message_names_the_exception_and_its_line(client: Client, worker: Worker) -> None:
     message = ended(client, worker, raises(ValueError("no funds"))).error_message or ""
     assert message.startswith("ValueError: no funds (")
     assert "test_handlers.py:" in message
@@ -258,6 +266,7 @@ class Unspeakable(Exception):
         raise RuntimeError("speechless")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "says"),
     [
@@ -293,14 +302,14 @@ def test_the_place_of_an_error_is_told_in_a_package_of_a_similar_name() -> None:
     assert message_of(caught.value) == f"ValueError: gone ({place}:1 in <module>)"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("result", [{1, 2}, float("nan"), "a\0b", object(), {"a": b"b"}])
-def test_a_result_that_is_no_json_fails_the_job(
-    client: Client, worker: Worker, result: Any
-) -> None:
+def test_a_non_json_result_fails_the_job(client: Client, worker: Worker, result: Any) -> None:
     job = ended(client, worker, lambda job: result)
     assert "result is not a JSON value" in (job.error_message or "")
 
 
+@pytest.mark.slow
 def test_a_worker_makes_do_with_the_threads_that_it_can_have(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -326,6 +335,7 @@ def test_a_worker_makes_do_with_the_threads_that_it_can_have(
     assert threads == {"pgbaton-1", "pgbaton-2"}
 
 
+@pytest.mark.slow
 def test_a_result_at_the_limit_of_recursion_does_not_end_the_worker(
     client: Client, worker: Worker
 ) -> None:
@@ -344,6 +354,7 @@ def test_a_result_at_the_limit_of_recursion_does_not_end_the_worker(
     assert {client.get_job(job_id).state for job_id in ids} == {"failed"}
 
 
+@pytest.mark.slow
 def test_a_result_is_kept_as_it_was_returned(client: Client, worker: Worker) -> None:
     """An outcome may wait for others while the program goes on with what was returned."""
     result: list[object] = [1]
@@ -366,6 +377,7 @@ REFUSE = """
 """
 
 
+@pytest.mark.slow
 def test_a_result_that_the_database_refuses_fails_its_own_job_only(own_dsn: str) -> None:
     with psycopg.connect(own_dsn) as admin:
         admin.execute(REFUSE)
@@ -470,9 +482,8 @@ def test_an_exception_of_a_class_that_only_its_process_has(dsn: str, client: Cli
     assert in_process(dsn, client, "give up").error_message == "no such house"
 
 
-def test_threads_that_outlive_their_job_do_not_speak_for_the_next_one(
-    dsn: str, client: Client
-) -> None:
+@pytest.mark.slow
+def test_leftover_threads_cannot_report_for_the_next_job(dsn: str, client: Client) -> None:
     """Nor do they write into what the process says when the handler has ended."""
     worker = Worker(dsn, capacity=1)
     worker.handler("mail", process=True)(process_handlers.work)
@@ -517,9 +528,7 @@ def test_a_program_that_a_killed_process_left_holds_nobody_up(dsn: str, client: 
 
 
 @pytest.mark.slow
-def test_a_process_that_died_while_it_had_nothing_to_do_fails_no_job(
-    dsn: str, client: Client
-) -> None:
+def test_the_death_of_an_idle_process_fails_no_job(dsn: str, client: Client) -> None:
     """As the kernel ends one that has much memory."""
     worker = Worker(dsn, capacity=1)
     worker.handler("mail", process=True)(process_handlers.work)
@@ -554,7 +563,7 @@ def test_a_process_that_was_killed_as_its_handler_ended_gets_no_other_job(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_a_signal_to_a_process_that_begins_fails_no_job(
+def test_a_signal_to_a_starting_process_fails_no_job(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch, number: signal.Signals
 ) -> None:
     """As systemd sends one to all processes of a service, and a terminal does."""

@@ -93,6 +93,7 @@ def test_hooks_are_entered_around_each_attempt(client: Client, worker: Worker, k
     assert log.said == [f"plain for {job_id}", "awaited", "awaited ends", "plain ends"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_hooks_see_what_the_handler_raises(client: Client, worker: Worker, kind: str) -> None:
     log = Log()
@@ -106,6 +107,7 @@ def test_hooks_see_what_the_handler_raises(client: Client, worker: Worker, kind:
     assert (client.get_job(job_id).error_message or "").startswith("ValueError: ")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_hook_that_fails_fails_the_attempt(client: Client, worker: Worker, kind: str) -> None:
     def broken(job: RunningJob) -> Iterator[None]:
@@ -118,6 +120,7 @@ def test_a_hook_that_fails_fails_the_attempt(client: Client, worker: Worker, kin
     assert "no context" in (client.get_job(job_id).error_message or "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [SystemExit, KeyboardInterrupt, asyncio.CancelledError])
 @pytest.mark.parametrize("when", ["before", "after"])
 @pytest.mark.parametrize("way", ["plain", "awaited"])
@@ -145,10 +148,9 @@ def test_whatever_a_hook_raises_ends_the_attempt_only(
     assert error.__name__ in (client.get_job(job_id).error_message or "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_hook_may_take_an_exception_for_its_own(
-    client: Client, worker: Worker, kind: str
-) -> None:
+def test_a_hook_may_swallow_an_exception(client: Client, worker: Worker, kind: str) -> None:
     @worker.around
     @contextmanager
     def forgiving(job: RunningJob) -> Iterator[None]:
@@ -175,7 +177,7 @@ def test_control_flow_passes_hooks(client: Client, worker: Worker, kind: str) ->
 
 
 @pytest.mark.parametrize("kind", ["async", "thread"])
-def test_what_a_job_sets_in_its_context_ends_with_it(dsn: str, client: Client, kind: str) -> None:
+def test_context_variables_do_not_outlive_their_job(dsn: str, client: Client, kind: str) -> None:
     worker = Worker(dsn, capacity=1)
     seen: list[str] = []
 
@@ -240,7 +242,8 @@ def test_observers_are_told_of_each_failure(client: Client, worker: Worker, kind
     assert observed.last[0].message == client.get_job(job_id).error_message
 
 
-def test_observers_hear_of_what_was_not_raised(client: Client, worker: Worker) -> None:
+@pytest.mark.slow
+def test_observers_see_failures_without_an_exception(client: Client, worker: Worker) -> None:
     """A process that was killed raised nothing."""
     observed = Observed(worker)
     worker.handler("mail", process=True)(process_handlers.work)
@@ -250,7 +253,8 @@ def test_observers_hear_of_what_was_not_raised(client: Client, worker: Worker) -
     assert "killed by SIGKILL" in killed.message
 
 
-def test_control_flow_is_no_failure(client: Client, worker: Worker) -> None:
+@pytest.mark.slow
+def test_control_flow_exceptions_are_not_failures(client: Client, worker: Worker) -> None:
     observed = Observed(worker)
 
     @worker.handler("mail")
@@ -277,6 +281,7 @@ class Broken:
         raise self.error
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "error", [KeyError, SystemExit, KeyboardInterrupt, GeneratorExit, asyncio.CancelledError]
 )
@@ -467,9 +472,12 @@ RULED: dict[str, tuple[Exception, str, int, bool]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("what", RULED)
 @pytest.mark.parametrize("kind", ["async", "thread"])
-def test_rules(client: Client, worker: Worker, what: str, kind: str) -> None:
+def test_exception_rules_decide_the_outcome(
+    client: Client, worker: Worker, what: str, kind: str
+) -> None:
     error, state, attempts, is_later = RULED[what]
 
     def work(job: RunningJob) -> None:
@@ -515,7 +523,7 @@ def test_a_final_failure_is_an_error_in_the_log(
         assert not {"event", "msg_", "name_"} & record.__dict__.keys()
 
 
-def test_a_wished_retry_has_no_traceback_until_the_last(
+def test_a_requested_retry_logs_no_traceback_until_the_last_attempt(
     client: Client, worker: Worker, caplog: pytest.LogCaptureFixture
 ) -> None:
     @worker.handler("mail")

@@ -1,4 +1,4 @@
-"""How long a worker sleeps that found nothing."""
+"""How long a worker sleeps after an empty claim."""
 
 from __future__ import annotations
 
@@ -50,21 +50,21 @@ def sleeps(waits: list[float], is_up: bool = True) -> list[float]:
     return asyncio.run(look())
 
 
-def test_it_sleeps_as_long_as_the_database_says() -> None:
+def test_a_worker_sleeps_as_long_as_the_database_says() -> None:
     assert sleeps([30, 4.5]) == [30, 4.5]
 
 
-def test_without_notifications_it_looks_every_second() -> None:
+def test_without_notifications_a_worker_polls_every_second() -> None:
     assert sleeps([30, 0.2], is_up=False) == [POLL, 0.2]
 
 
-def test_work_that_others_hold_is_looked_for_less_and_less() -> None:
+def test_polling_for_locked_work_backs_off() -> None:
     # After a night without work, too: it looks at once when there is some.
     assert sleeps([30] * 2000 + [0, 0, 0, 0]) == [30] * 2000 + [0, 0.04, 0.08, 0.16]
     assert sleeps([0] * 3000)[-1] == LOCKED_POLL
 
 
-def test_a_claim_that_brought_jobs_begins_anew() -> None:
+def test_a_successful_claim_resets_the_backoff() -> None:
     waiter = waiter_of([0, 0, 0], Deaf())
 
     async def look() -> list[float]:
@@ -76,7 +76,7 @@ def test_a_claim_that_brought_jobs_begins_anew() -> None:
 
 
 @pytest.mark.parametrize("times", [1, 2])
-def test_it_listens_once_until_it_ends(times: int) -> None:
+def test_a_worker_subscribes_once(times: int) -> None:
     listener = Deaf()
     waiter = waiter_of([30] * (times + 1), listener)  # it registers once more as it ends
 
@@ -94,7 +94,7 @@ def test_it_listens_once_until_it_ends(times: int) -> None:
 @pytest.mark.parametrize(
     ("is_up", "expected"), [(True, [False, True, False]), (False, [False, False])]
 )
-def test_it_takes_turns_only_while_it_listens(is_up: bool, expected: list[bool]) -> None:
+def test_a_worker_takes_turns_only_while_it_listens(is_up: bool, expected: list[bool]) -> None:
     calls = []
 
     async def register(take_turns: bool) -> Sleep:

@@ -185,7 +185,7 @@ def run(client, job_type, payload=None):
         *((name, "app") for name in ("command", "module", "django")),
     ],
 )
-def test_a_request_counts_during_the_start(launch, client, launcher, module, swallow, number):
+def test_a_stop_signal_counts_during_startup(launch, client, launcher, module, swallow, number):
     job_id = client.enqueue_job("mail", job_type="describe")
     with launch(launcher, STOP_AT_IMPORT=module, SIGNAL=str(int(number)), **swallow):
         pass
@@ -195,7 +195,7 @@ def test_a_request_counts_during_the_start(launch, client, launcher, module, swa
 @pytest.mark.sample(4)
 @pytest.mark.parametrize("numbers", [SIGNALS[:1] * 2, SIGNALS[1:] * 2, SIGNALS], ids=str)
 @pytest.mark.parametrize("launcher", WORKERS)
-def test_a_request_that_arrives_twice_is_one(launch, client, tmp_path, launcher, numbers):
+def test_a_signal_delivered_twice_counts_once(launch, client, tmp_path, launcher, numbers):
     job_id = client.enqueue_job("mail", [int(number) for number in numbers], job_type="wait")
     with launch(launcher):
         wait_until(lambda: "is stopping, 1 jobs" in (tmp_path / "log").read_text())
@@ -207,7 +207,7 @@ def test_a_request_that_arrives_twice_is_one(launch, client, tmp_path, launcher,
 @pytest.mark.sample(2)
 @pytest.mark.parametrize("number", SIGNALS)
 @pytest.mark.parametrize("launcher", WORKERS)
-def test_a_later_request_skips_the_wait(launch, client, tmp_path, launcher, number):
+def test_a_second_signal_skips_the_grace_period(launch, client, tmp_path, launcher, number):
     job_id = client.enqueue_job("mail", [int(number)], job_type="wait")
     with launch(launcher) as process:
         wait_until(lambda: client.get_job(job_id).progress)
@@ -247,7 +247,7 @@ def test_a_restart_is_an_exit_and_a_fresh_start(launch, client, tmp_path, launch
     assert (tmp_path / "out").read_text().count("exit handler;") == 3
 
 
-def test_a_program_that_is_pid_1_remembers_a_request(dsn, client):
+def test_pid_1_remembers_an_early_stop_signal(dsn, client):
     program = """
 import os, signal, sys
 getpid, os.getpid = os.getpid, lambda: 1

@@ -53,6 +53,7 @@ def gate() -> Any:
     gate.opened.set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "lease"), [("sync", None), ("async", 60 * SECOND)])
 @pytest.mark.usefixtures("early_renewals")
 def test_a_lease_outlasts_the_handler(
@@ -76,6 +77,7 @@ def test_a_lease_outlasts_the_handler(
     assert client.get_job(job_id).attempt == 1
 
 
+@pytest.mark.slow
 def test_a_thread_that_never_ends_is_given_up_after_its_timeout(
     dsn: str, client: Client, gate: Gate, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -89,7 +91,7 @@ def test_a_thread_that_never_ends_is_given_up_after_its_timeout(
     assert client.get_job(job_id).attempt == 1
 
 
-def test_leases_that_are_over_are_forgotten(dsn: str, client: Client) -> None:
+def test_expired_leases_are_forgotten(dsn: str, client: Client) -> None:
     """Also when no job runs so long that its lease has to be extended."""
     worker = Worker(dsn, batch_size=1)
     known: list[int] = []
@@ -112,6 +114,7 @@ def take_away(client: Client, job_id: int) -> None:
     assert client.mark_worker_unresponsive(worker_id) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["sync", "async"])
 def test_the_next_job_of_a_key_waits_for_a_handler_that_lost_its_lease(
     dsn: str, client: Client, gate: Gate, kind: str, caplog: pytest.LogCaptureFixture
@@ -136,6 +139,7 @@ def test_the_next_job_of_a_key_waits_for_a_handler_that_lost_its_lease(
     assert "lost its lease: its outcome is dropped" in caplog.text
 
 
+@pytest.mark.slow
 def test_two_workers_of_one_process_mind_each_others_keys(
     dsn: str, client: Client, gate: Gate, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -198,6 +202,7 @@ def held(conn: psycopg.Connection[Any]) -> int:
     return int(row[0])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("capacity", [1, 3])
 def test_a_worker_never_holds_more_than_its_capacity(
     dsn: str, client: Client, conn: psycopg.Connection[Any], gate: Gate, capacity: int
@@ -215,7 +220,8 @@ def test_a_worker_never_holds_more_than_its_capacity(
     assert gate.most_at_once == capacity
 
 
-def test_no_two_jobs_of_a_key_run_at_once_whatever_is_taken_away(dsn: str, client: Client) -> None:
+@pytest.mark.slow
+def test_no_two_jobs_of_a_key_overlap_when_leases_are_lost(dsn: str, client: Client) -> None:
     """Three workers of one process lose their leases again and again while threads run."""
     client.create_fifo_queue("chaos", max_attempts=None)
     inside: set[str | None] = set()

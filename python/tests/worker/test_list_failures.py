@@ -12,6 +12,9 @@ from workers import consumer_of, running, wait_for_state, wait_until
 from pgbaton import Retry, Worker
 from pgbaton.testing import run_jobs
 
+pytestmark = pytest.mark.slow
+
+
 SOON = timedelta(seconds=0.05)
 
 

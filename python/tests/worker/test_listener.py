@@ -13,6 +13,9 @@ from workers import PATIENCE, terminate_all
 from pgbaton._connection import listener as module
 from pgbaton._connection.listener import Listener
 
+pytestmark = pytest.mark.slow
+
+
 execute = module.execute
 ERRORS = [
     psycopg.errors.ReadOnlySqlTransaction("cannot execute LISTEN during recovery"),
@@ -62,7 +65,7 @@ def refuse(monkeypatch: pytest.MonkeyPatch, error: psycopg.Error, times: int) ->
 
 
 @pytest.mark.parametrize("error", ERRORS)
-def test_it_connects_again_until_the_server_listens(
+def test_the_listener_reconnects_until_the_server_is_up(
     dsn: str, monkeypatch: pytest.MonkeyPatch, error: psycopg.Error
 ) -> None:
     async def story(listener: Listener) -> None:
@@ -96,7 +99,7 @@ def test_a_channel_that_is_refused_is_listened_to_later(
     run(dsn, story)
 
 
-def test_who_is_cancelled_leaves_the_others_listening(
+def test_a_cancelled_subscriber_leaves_the_others_listening(
     dsn: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def story(listener: Listener) -> None:
@@ -124,7 +127,9 @@ def prove_often(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "QUIET", 0.01)
 
 
-def test_it_proves_that_it_hears(dsn: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_listener_checks_that_notifications_arrive(
+    dsn: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Again and again on one connection; nobody who sleeps is woken by it."""
     prove_often(monkeypatch)
 
@@ -142,7 +147,9 @@ def test_it_proves_that_it_hears(dsn: str, monkeypatch: pytest.MonkeyPatch) -> N
     run(dsn, story)
 
 
-def test_a_deaf_one_is_replaced(dsn: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_connection_that_misses_notifications_is_replaced(
+    dsn: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """As behind a pooler that has given its connection to somebody else."""
 
     async def story(listener: Listener) -> None:

@@ -1,4 +1,4 @@
-"""What a worker logs: sentences for people, fields for machines, the FIFO lines of d."""
+"""What a worker logs: messages, structured fields and FIFO events."""
 
 from __future__ import annotations
 
@@ -13,7 +13,9 @@ from workers import running, wait_for_state
 from pgbaton import Client, Fail, RunningJob, Worker
 
 
-def test_the_fifo_lines(dsn: str, client: Client, conn, caplog: pytest.LogCaptureFixture) -> None:
+def test_fifo_events_are_logged(
+    dsn: str, client: Client, conn, caplog: pytest.LogCaptureFixture
+) -> None:
     worker = Worker(dsn)
 
     @worker.handler("orders")
@@ -63,6 +65,7 @@ def test_the_fifo_lines(dsn: str, client: Client, conn, caplog: pytest.LogCaptur
     assert fields["worker_id"] == worker.worker_id
 
 
+@pytest.mark.slow
 def test_a_failure_is_logged_with_its_traceback(
     dsn: str, client: Client, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -85,6 +88,7 @@ def test_a_failure_is_logged_with_its_traceback(
     assert (fields["job_id"], fields["job_type"], fields["attempt"]) == (job_id, "letter", 1)
 
 
+@pytest.mark.slow
 def test_the_worker_role_is_enough(
     dsn: str, client: Client, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -98,6 +102,7 @@ def test_the_worker_role_is_enough(
     assert client.get_job(job_id).result == 7
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("completes", "may_look", "warns"),
     [("itself", True, False), ("itself", False, True), ("another", True, True)],
@@ -162,7 +167,7 @@ def test_no_field_has_a_name_that_others_overwrite(
     assert added.isdisjoint(taken)
 
 
-def test_an_error_that_no_file_could_take_is_logged_all_the_same(
+def test_an_unencodable_error_is_still_logged(
     dsn: str, client: Client, caplog: pytest.LogCaptureFixture
 ) -> None:
     worker = Worker(dsn)

@@ -29,6 +29,7 @@ def test_a_block_keeps_its_lines_indented(caplog):
     assert caplog.messages == ["a\\x1b\n  b"]
 
 
+@pytest.mark.slow
 def test_a_failure_in_a_worker(dsn, caplog):
     with pgbaton.Client(dsn) as client:
         client.create_fifo_queue("q", max_attempts=1)

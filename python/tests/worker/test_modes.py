@@ -10,6 +10,9 @@ from workers import PATIENCE, running, wait_until
 from pgbaton import Fail, Snooze, Worker
 from pgbaton.testing import run_jobs
 
+pytestmark = pytest.mark.slow
+
+
 HOUR = timedelta(hours=1)
 AT_ONCE = {"retry_delay": timedelta(0), "retry_backoff": False}
 # Polling is so slow here that only the server's answers can keep a worker going.
@@ -140,7 +143,7 @@ def pause_and_expired_lease(script):
         pause_and_expired_lease,
     ],
 )
-def test_results(dsn, client, mode, feature):
+def test_every_mode_gives_the_same_results(dsn, client, mode, feature):
     client.create_queue("any type")
     feature(script := Script(client))
     worker, final = Worker(dsn, capacity=1, **MODES[mode]), []
@@ -163,7 +166,7 @@ def test_results(dsn, client, mode, feature):
         ("fifo", {}, 3, 3),
     ],
 )
-def test_concurrency(dsn, client, mode, policy, limits, keys, expected):
+def test_every_mode_has_the_same_concurrency(dsn, client, mode, policy, limits, keys, expected):
     """run_jobs has one connection, so it shows its concurrency only in batches."""
     client.create_queue("q", policy=policy)
     if limits:

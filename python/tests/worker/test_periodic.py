@@ -37,6 +37,7 @@ def test_two_workers_run_each_time_once(dsn, client):
     assert scheduled_at(client.get_job(tick.enqueue(client, 1))) is None
 
 
+@pytest.mark.slow
 def test_an_old_worker_that_restarts_keeps_the_new_schedule(dsn, client):
     for cron in ("@monthly", "@yearly", "@monthly"):
         worker_of(dsn, task("mail", "t", schedule=cron)(lambda: None)).run(burst=True)
@@ -78,11 +79,12 @@ def removes(worker, client, conn):
     return not client.blocked_keys("orders")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "reason"),
     [({"payload": {"full": True}}, "takes no argument 'full'"), ({"job_type": "new"}, "'new'")],
 )
-def test_a_rollback_goes_on_despite_a_leftover_job(
+def test_a_rollback_continues_despite_a_leftover_job(
     dsn, client, conn, monkeypatch, caplog, change, reason
 ):
     monkeypatch.setattr("pgbaton._leftovers.RECHECK_SECONDS", 0.05)
@@ -118,6 +120,7 @@ def test_a_rollback_goes_on_despite_a_leftover_job(
         assert reason in record.getMessage()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("payload", "job_type", "is_removed"),
     [
@@ -135,6 +138,7 @@ def test_only_a_run_that_does_not_fit_is_removed(dsn, client, conn, payload, job
     assert removes(worker, client, conn) == is_removed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("register", [Worker.handler, Worker.batch_handler])
 @pytest.mark.parametrize("job_type", ["other", None])
 def test_a_plain_handler_takes_any_payload(dsn, client, conn, register, job_type):
@@ -144,6 +148,7 @@ def test_a_plain_handler_takes_any_payload(dsn, client, conn, register, job_type
     assert not removes(worker, client, conn)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("decoded", "is_removed"), [({"rows": 1}, False), ({"full": 1}, True), (OSError(), False)]
 )
@@ -160,6 +165,7 @@ def test_the_decoded_payload_is_what_must_fit(dsn, client, conn, decoded, is_rem
     assert removes(worker, client, conn) == is_removed
 
 
+@pytest.mark.slow
 def test_an_old_worker_leaves_a_run_to_new_workers_until_they_stop(dsn, client, conn):
     failed_run(client, {"rows": 5})
     old, new = worker_of(dsn, periodic(lambda: None)), worker_of(dsn, periodic(takes_rows))
@@ -172,6 +178,7 @@ def test_an_old_worker_leaves_a_run_to_new_workers_until_they_stop(dsn, client, 
     assert removes(old, client, conn)
 
 
+@pytest.mark.slow
 def test_a_run_stays_for_a_worker_that_has_its_task_without_a_schedule(dsn, client, conn):
     failed_run(client, {}, "other")
     own, other = worker_of(dsn, periodic(takes_rows)), Worker(dsn)
@@ -183,6 +190,7 @@ def test_a_run_stays_for_a_worker_that_has_its_task_without_a_schedule(dsn, clie
     assert removes(own, client, conn)
 
 
+@pytest.mark.slow
 def test_a_removed_run_can_be_retried_by_a_later_release(dsn, client, conn):
     job_id = failed_run(client, {"rows": 5})
     assert removes(worker_of(dsn, periodic(lambda: None)), client, conn)
@@ -211,6 +219,6 @@ def test_a_leftover_job_runs_under_an_alias(dsn, client):
         ({"schedule": "daily"}, psycopg.DataError, "five fields"),
     ],
 )
-def test_a_mistake_stops_the_start(dsn, client, options, error, message):
+def test_an_invalid_schedule_stops_startup(dsn, client, options, error, message):
     with pytest.raises(error, match=message):
         worker_of(dsn, task("mail", "t", **options)(lambda: None)).run(burst=True)

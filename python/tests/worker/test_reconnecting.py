@@ -9,6 +9,8 @@ from workers import terminate_all
 
 from pgbaton import AsyncClient, Client
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("isolation", [r"read\ committed", "serializable"])
 def test_an_idle_connection_is_replaced_with_a_fresh_dsn(dsn, client, isolation):

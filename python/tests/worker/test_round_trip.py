@@ -15,6 +15,9 @@ from pydantic import BaseModel, Field, computed_field
 
 from pgbaton import BadArguments, Client, Worker, task
 
+pytestmark = pytest.mark.slow
+
+
 BERLIN, TOKYO = ZoneInfo("Europe/Berlin"), ZoneInfo("Asia/Tokyo")
 NINE = datetime(2030, 3, 30, 9, tzinfo=BERLIN)
 
@@ -110,7 +113,7 @@ def described(value):
 @pytest.mark.parametrize("kind", KINDS)
 @settings(derandomize=True, deadline=None, max_examples=25, suppress_health_check=list(HealthCheck))
 @given(data=st.data())
-def test_values_come_back(conn, kind, data):
+def test_typed_values_round_trip(conn, kind, data):
     hint, values = KINDS[kind]
     nested = st.dictionaries(st.sampled_from(["b", "aa", "c"]), st.lists(values, max_size=2))
     for annotation, value in (
@@ -124,7 +127,7 @@ def test_values_come_back(conn, kind, data):
         assert described(back) == described(value) == before
 
 
-def test_a_worker_restores_them_and_other_headers_stay(dsn):
+def test_a_worker_restores_types_and_keeps_other_headers(dsn):
     take, value = taking(list[Patch], headers={"a": "b"}), [Patch(at=NINE), Patch()]
     worker = Worker(dsn)
     worker.add(take)

@@ -68,9 +68,10 @@ def test_a_burst_ends_when_nothing_is_to_be_done(client: Client, worker: Worker)
     assert client.list_workers() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("listen", [True, False])
 @pytest.mark.parametrize("capacity", [1, 3])
-def test_a_burst_follows_the_keys(dsn: str, client: Client, listen: bool, capacity: int) -> None:
+def test_a_burst_drains_each_key(dsn: str, client: Client, listen: bool, capacity: int) -> None:
     worker = Worker(dsn, capacity=capacity, listen=listen)
     seen: list[Any] = []
 
@@ -83,6 +84,7 @@ def test_a_burst_follows_the_keys(dsn: str, client: Client, listen: bool, capaci
     assert [n for key, n in seen if key == "a"] == [1, 3, 5]
 
 
+@pytest.mark.slow
 def test_a_burst_waits_for_its_own_handlers_only(dsn: str, client: Client, worker: Worker) -> None:
     @worker.handler("mail")
     def handle(job: RunningJob) -> None:
@@ -97,7 +99,8 @@ def test_a_burst_waits_for_its_own_handlers_only(dsn: str, client: Client, worke
         assert client.get_job(held.id).state == "active"
 
 
-def test_a_burst_of_queues_with_their_own_capacity_goes_on_while_one_feeds_another(
+@pytest.mark.slow
+def test_a_burst_of_queues_with_their_own_capacity_continues_while_one_feeds_another(
     dsn: str, client: Client
 ) -> None:
     worker = Worker(dsn, queue_capacity={"mail": 1})
@@ -116,6 +119,7 @@ def test_a_burst_of_queues_with_their_own_capacity_goes_on_while_one_feeds_anoth
     assert worker.run(burst=True).completed == 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delay", [None, "1 microsecond"], ids=["claimable", "due"])
 @pytest.mark.parametrize("is_released", [True, False])
 def test_a_burst_waits_a_while_for_a_locked_job(
@@ -140,6 +144,7 @@ def test_a_burst_waits_a_while_for_a_locked_job(
     assert worker.run(burst=True) == Counts(completed=int(is_released))
 
 
+@pytest.mark.slow
 def test_a_burst_can_be_stopped(dsn: str, client: Client) -> None:
     worker = Worker(dsn, capacity=1)
 
@@ -151,6 +156,7 @@ def test_a_burst_can_be_stopped(dsn: str, client: Client) -> None:
     assert worker.run(burst=True).completed < 5
 
 
+@pytest.mark.slow
 def test_a_burst_inside_an_event_loop(client: Client, worker: Worker) -> None:
     @worker.handler("mail")
     async def handle(job: RunningJob) -> None: ...
@@ -159,6 +165,7 @@ def test_a_burst_inside_an_event_loop(client: Client, worker: Worker) -> None:
     assert asyncio.run(worker.run_async(burst=True)) == Counts(completed=1)
 
 
+@pytest.mark.slow
 def test_slow_jobs_of_a_queue_hold_up_no_other(dsn: str, client: Client) -> None:
     worker = Worker(dsn, capacity=2, queue_capacity={"mail": 3})
     go_on = threading.Event()
@@ -193,7 +200,8 @@ def test_slow_jobs_of_a_queue_hold_up_no_other(dsn: str, client: Client) -> None
     assert client.list_workers() == []
 
 
-def test_a_queue_of_its_own_shares_the_lifespan(dsn: str, client: Client) -> None:
+@pytest.mark.slow
+def test_a_queue_with_its_own_capacity_shares_the_lifespan(dsn: str, client: Client) -> None:
     worker = Worker(dsn, queue_capacity={"mail": 1})
     said: list[str] = []
 
@@ -241,6 +249,7 @@ def test_capacities_are_checked(worker: Worker) -> None:
         other.run()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("listen", [True, False])
 @pytest.mark.parametrize("role", [None, "pgbaton_worker"])
 def test_a_missing_queue_is_waited_for_while_the_others_go_on(
@@ -273,6 +282,7 @@ def test_a_missing_queue_is_waited_for_while_the_others_go_on(
     assert len(said) == 3  # once each time that a queue goes missing
 
 
+@pytest.mark.slow
 def test_a_worker_of_missing_queues_only_waits_and_stops(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -325,7 +335,8 @@ def free_port() -> int:
     return ports.free_port()
 
 
-def test_health(dsn: str, client: Client, free_port: int) -> None:
+@pytest.mark.slow
+def test_the_health_endpoint_answers(dsn: str, client: Client, free_port: int) -> None:
     proxy = Proxy()
     proxy.target = int(psycopg.conninfo.conninfo_to_dict(dsn)["port"] or 0)
     through = psycopg.conninfo.make_conninfo(dsn, host="127.0.0.1", port=proxy.port)
@@ -393,7 +404,7 @@ def test_an_address_that_is_taken_is_named(worker: Worker) -> None:
 
 
 @pytest.mark.parametrize("sent", [b"", b"\r\n\r\n", b"GET\r\n\r\n", b"\0" * 100_000, b"GET /heal"])
-def test_health_bears_nonsense(
+def test_the_health_endpoint_survives_bad_requests(
     dsn: str, client: Client, free_port: int, sent: bytes, unraisable: Callable[[], list[Any]]
 ) -> None:
     worker = Worker(dsn, shutdown_timeout=timedelta(0))

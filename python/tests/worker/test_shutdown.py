@@ -97,7 +97,7 @@ def door(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_what_runs_may_finish_and_nothing_else_begins(
+def test_running_jobs_finish_and_no_new_ones_start(
     client: Client, start: Callable[..., Process], door: Path, number: signal.Signals
 ) -> None:
     ids = [
@@ -118,7 +118,7 @@ def test_what_runs_may_finish_and_nothing_else_begins(
     assert client.get_job(later).worker_id is None
 
 
-def test_what_does_not_finish_in_time_goes_back_without_costing_an_attempt(
+def test_jobs_that_outlast_shutdown_are_released_without_an_attempt(
     client: Client, start: Callable[..., Process], door: Path
 ) -> None:
     ids = [
@@ -158,7 +158,7 @@ def test_a_program_has_its_own_signal_handlers_again_after_a_run(dsn: str, clien
     assert [signal.getsignal(number) for number in numbers] == at_first
 
 
-def test_the_second_signal_ends_it_at_once(
+def test_a_second_signal_stops_the_worker_at_once(
     client: Client, start: Callable[..., Process], door: Path
 ) -> None:
     job_id = client.enqueue_job("mail", str(door), job_type="async")
@@ -189,7 +189,7 @@ def test_a_killed_worker_loses_no_job(
     assert client.get_job(job_id).attempt == 2
 
 
-def test_what_was_claimed_and_not_started_goes_back(
+def test_claimed_but_unstarted_jobs_are_released(
     dsn: str, client: Client, conn: psycopg.Connection[Any]
 ) -> None:
     """The claim waits for a lock when the worker is stopped, and then brings a job."""
@@ -308,7 +308,7 @@ def waits_for_a_lock(dsn: str, what: str) -> bool:
     return found is not None
 
 
-def test_a_worker_that_stops_is_no_worker_any_more(
+def test_a_stopped_worker_is_no_longer_listed(
     dsn: str, client: Client, conn: psycopg.Connection[Any]
 ) -> None:
     worker = Worker(dsn, worker_id="leaving")
@@ -322,7 +322,7 @@ def test_a_worker_that_stops_is_no_worker_any_more(
 
 
 @pytest.mark.parametrize("way", ["a lock", "a server that hangs"])
-def test_it_ends_in_time_whatever_the_server_does(
+def test_shutdown_ends_in_time_whatever_the_server_does(
     dsn: str, client: Client, conn: psycopg.Connection[Any], way: str
 ) -> None:
     worker = Worker(dsn, shutdown_timeout=timedelta(milliseconds=100))
@@ -372,9 +372,7 @@ def test_a_call_that_takes_too_long_is_made_again(
         wait_for_state(client, client.enqueue_job("mail"), "completed")
 
 
-def test_a_stop_before_the_first_run_ends_that_and_one_after_a_run_does_nothing(
-    dsn: str, client: Client
-) -> None:
+def test_a_stop_counts_before_the_first_run_but_not_after_a_run(dsn: str, client: Client) -> None:
     worker = Worker(dsn)
     worker.handler("mail")(lambda job: None)
     waiting = client.enqueue_job("mail")
@@ -398,7 +396,7 @@ def test_a_thread_that_is_stopped_at_any_moment_of_its_start_ends(dsn: str) -> N
         it.join()
 
 
-def test_a_stop_before_the_first_run_is_for_all_its_parts(dsn: str, client: Client) -> None:
+def test_a_stop_before_the_first_run_applies_to_all_queues(dsn: str, client: Client) -> None:
     client.create_queue("post")
     worker = Worker(dsn, queue_capacity={"post": 1})
     for queue in ("mail", "post"):

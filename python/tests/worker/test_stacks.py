@@ -10,12 +10,15 @@ from workers import running, wait_until
 import pgbaton
 from pgbaton import Client, RunningJob, Worker
 
+pytestmark = pytest.mark.slow
+
+
 HOUR = timedelta(hours=1)
 
 
 @pytest.mark.parametrize("keeps", [True, False])
 @pytest.mark.parametrize("retry_in", [None, HOUR])
-def test_where_a_handler_failed_is_kept(
+def test_the_stack_of_a_failure_is_stored(
     dsn: str, client: Client, keeps: bool, retry_in: timedelta | None
 ) -> None:
     """With the failures that are sent together, and with one that says when to run again."""

@@ -32,7 +32,7 @@ def probes(worker):
 
 
 @pytest.mark.parametrize("noticed_by", ["a second connection", "call_timeout"])
-def test_a_black_hole_is_left(client, proxy, monkeypatch, caplog, noticed_by):
+def test_an_unresponsive_connection_is_replaced(client, proxy, monkeypatch, caplog, noticed_by):
     options = {"call_timeout": 2 * SECOND} if noticed_by == "call_timeout" else {}
     monkeypatch.setattr("pgbaton._connection.policy.STALL", 600 if options else 5)
     worker = Worker(proxy.dsn, **options)
@@ -85,7 +85,7 @@ def test_an_attempt_ends_with_its_lease_without_the_database(client, proxy):
 @pytest.mark.parametrize(
     "trouble", ["blocked loop", pytest.param("silent connection", marks=pytest.mark.slow)]
 )
-def test_leases_are_renewed_in_spite_of(client, proxy, trouble, request):
+def test_leases_are_renewed_despite_stalls(client, proxy, trouble, request):
     if trouble == "blocked loop":
         request.getfixturevalue("early_renewals")
     worker = Worker(proxy.dsn, lease=(60 if trouble == "blocked loop" else 6) * SECOND)

@@ -73,6 +73,7 @@ def test_arguments_arrive_as_they_were_given(client: Client, worker: Worker) -> 
     assert done.result == done.payload["order"]
 
 
+@pytest.mark.slow
 def test_an_async_task_knows_its_job(client: Client, worker: Worker) -> None:
     worker.add(send_letter)
     to = uuid4()
@@ -81,6 +82,7 @@ def test_an_async_task_knows_its_job(client: Client, worker: Worker) -> None:
     assert done.payload == {"to": str(to)}  # a default is the function's when it runs
 
 
+@pytest.mark.slow
 def test_a_task_in_a_process(client: Client, worker: Worker) -> None:
     worker.add(divide)
     good = divide.enqueue(client, 7, 2)
@@ -96,7 +98,7 @@ def test_a_task_in_a_process(client: Client, worker: Worker) -> None:
     assert "lacks the argument 'divisor'" in (client.get_job(wrong).error_message or "")
 
 
-def test_the_caller_s_transaction(dsn: str, client: Client) -> None:
+def test_a_task_joins_the_callers_transaction(dsn: str, client: Client) -> None:
     with psycopg.connect(dsn) as conn:
         kept = send_letter.enqueue(conn, uuid4())
         assert client.queue_stats("mail")[0].total == 0
@@ -107,7 +109,7 @@ def test_the_caller_s_transaction(dsn: str, client: Client) -> None:
     assert client.get_job(kept).job_type == "letter"
 
 
-def test_the_caller_s_transaction_without_blocking(dsn: str, client: Client) -> None:
+def test_a_task_joins_the_callers_async_transaction(dsn: str, client: Client) -> None:
     async def enqueue() -> list[int]:
         async with await psycopg.AsyncConnection.connect(dsn) as conn:
             first = await send_letter.enqueue(conn, uuid4())
@@ -119,14 +121,14 @@ def test_the_caller_s_transaction_without_blocking(dsn: str, client: Client) -> 
     assert [client.get_job(job_id).job_type for job_id in ids] == ["letter", "letter"]
 
 
-def test_what_is_no_connection_is_refused_with_advice() -> None:
+def test_an_invalid_connection_is_refused_with_advice() -> None:
     with pytest.raises(TypeError, match=r"pass it first, as in send\.enqueue\(connection"):
         send_letter.enqueue(uuid4(), uuid4())  # type: ignore[call-overload]
     with pytest.raises(TypeError, match="to a client, connection or session, not to 17: pass it"):
         send_letter.enqueue(17)  # type: ignore[call-overload]
 
 
-def test_options(client: Client) -> None:
+def test_task_options_reach_the_job(client: Client) -> None:
     @task("mail", "x", priority=7, tags=["a"], max_attempts=2)
     def sent(n: int) -> None: ...
 
@@ -138,7 +140,7 @@ def test_options(client: Client) -> None:
     assert "delay" not in sent.options
 
 
-def test_many_at_once(client: Client, worker: Worker) -> None:
+def test_tasks_are_enqueued_in_bulk(client: Client, worker: Worker) -> None:
     outcomes = client.enqueue_jobs("mail", [send_letter.job(uuid4(), n) for n in range(3)])
     ids = [outcome.job_id for outcome in outcomes]
     worker.add(send_letter)
@@ -147,7 +149,7 @@ def test_many_at_once(client: Client, worker: Worker) -> None:
     assert [client.get_job(i).payload["copies"] for i in ids if i is not None] == [0, 1, 2]
 
 
-def test_keys(client: Client) -> None:
+def test_task_keys_reach_the_job(client: Client) -> None:
     @task("orders", key=lambda n, **rest: f"{n} {rest['m']}")
     def all_of_them(n: int, m: int = 5) -> None: ...
 
@@ -171,7 +173,8 @@ def test_keys(client: Client) -> None:
         task("mail", key=lambda m: m)(lambda n: None)
 
 
-def test_an_earlier_name_is_taken_too(client: Client, worker: Worker) -> None:
+@pytest.mark.slow
+def test_a_task_runs_under_an_earlier_name(client: Client, worker: Worker) -> None:
     worker.add(place_order)
     payload = place_order.job(1, ORDER).get("payload")
     old = client.enqueue_job("orders", payload, job_type="place", singleton_key="a")
@@ -187,6 +190,7 @@ BAD = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("what", BAD)
 def test_a_payload_that_does_not_fit_fails_that_job_alone(
     client: Client, worker: Worker, what: str
@@ -204,6 +208,7 @@ def test_a_payload_that_does_not_fit_fails_that_job_alone(
     assert info.attempt == info.max_attempts == 2  # another worker may know more
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("value", [None, True, 0, -(10**30), 1.5, "", "é\\u0000", [1, {"a": []}]])
 def test_json_values_are_taken_without_an_annotation(client: Client, value: Any) -> None:
     stored = client.get_job(anything.enqueue(client, value)).payload
@@ -214,7 +219,7 @@ def test_json_values_are_taken_without_an_annotation(client: Client, value: Any)
     "value",
     [(1, 2), {1: 2}, uuid4(), {"a": (1,)}, object(), float("nan"), "\0", "\ud800", lambda: 0, b""],
 )
-def test_what_would_not_come_back_is_refused_by_the_caller(client: Client, value: Any) -> None:
+def test_arguments_that_would_not_round_trip_are_refused(client: Client, value: Any) -> None:
     for call in (lambda: anything.job(value), lambda: anything.job(1, {"in": value})):
         with pytest.raises(BadArguments, match=r"argument 'values?' of anything"):
             call()
@@ -275,7 +280,7 @@ def taking(kind: Any) -> Task[[Any], None]:
 
 @pytest.mark.parametrize("kind", [Box, Crate, Sack])
 @pytest.mark.parametrize("content", [(1, 2), {1: 2}, date(2030, 1, 1), [{"a": (1,)}]], ids=repr)
-def test_what_would_not_come_back_within_an_object_is_refused_too(kind: Any, content: Any) -> None:
+def test_nested_values_that_would_not_round_trip_are_refused(kind: Any, content: Any) -> None:
     value = kind(content=content)
     good = kind(content=[1, {"a": None}])
     for hint, bad, fine in [
@@ -289,7 +294,7 @@ def test_what_would_not_come_back_within_an_object_is_refused_too(kind: Any, con
 
 
 @pytest.mark.parametrize("value", [Crate(lock=pydantic.SecretStr("x")), Crate(note="x")], ids=repr)
-def test_what_a_model_keeps_for_itself_is_refused(value: Crate) -> None:
+def test_private_model_state_is_refused(value: Crate) -> None:
     with pytest.raises(BadArguments, match="would come back as"):
         taking(Crate).job(value)
 
@@ -305,7 +310,7 @@ def test_what_a_model_keeps_for_itself_is_refused(value: Crate) -> None:
     ],
     ids=["datetime", "no name", "model", "not a number", "no truth"],
 )
-def test_what_equals_no_other_one_is_taken_wherever_it_is(kind: Any, value: Any) -> None:
+def test_values_without_equality_are_accepted_anywhere(kind: Any, value: Any) -> None:
     for hint, held in [
         (kind, value),
         (list[kind], [value]),
@@ -317,7 +322,7 @@ def test_what_equals_no_other_one_is_taken_wherever_it_is(kind: Any, value: Any)
         assert type(stored) is type(held)
 
 
-def test_what_mypy_refuses_is_refused_at_run_time_too(client: Client) -> None:
+def test_type_errors_are_refused_at_run_time_too(client: Client) -> None:
     with pytest.raises(BadArguments, match="argument 'copies' of letter: Expected `int`"):
         send_letter.enqueue(client, uuid4(), "2")  # type: ignore[call-overload]
     with pytest.raises(BadArguments, match="argument 'to' of letter"):
@@ -347,6 +352,7 @@ class Renamed(pydantic.BaseModel):
     kind: str = pydantic.Field(alias="class")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("hint", "value"),
     [
@@ -370,7 +376,7 @@ class Renamed(pydantic.BaseModel):
         (Decimal, Decimal("1E+3")),
     ],
 )
-def test_types(client: Client, hint: Any, value: Any) -> None:
+def test_annotated_types_round_trip(client: Client, hint: Any, value: Any) -> None:
     def function(value: Any) -> None: ...
 
     function.__annotations__["value"] = hint
@@ -399,7 +405,8 @@ class Currency:
         return cls(code)
 
 
-def test_a_type_of_ones_own(client: Client, worker: Worker) -> None:
+@pytest.mark.slow
+def test_a_custom_type_round_trips(client: Client, worker: Worker) -> None:
     codec = Codec()
     codec.add(Currency, lambda currency: currency.code, Currency.parse)
     with pytest.raises(ValueError, match="Currency is already registered"):
@@ -426,7 +433,7 @@ def test_a_type_of_ones_own(client: Client, worker: Worker) -> None:
         without.job(Currency("EUR"))
 
 
-def test_a_task_is_its_function() -> None:
+def test_a_task_can_be_called_directly() -> None:
     assert anything.__name__ == "anything"
     assert inspect.iscoroutinefunction(send_letter.function)
     assert task("q")(lambda n: n + 1)(1) == 2
@@ -439,7 +446,7 @@ def test_no_job_outside_of_a_worker() -> None:
         current_job()
 
 
-def test_a_worker_refuses_what_it_cannot_run(worker: Worker) -> None:
+def test_a_worker_refuses_tasks_that_it_cannot_run(worker: Worker) -> None:
     @task("mail")
     def unresolved(value: Unimported) -> None: ...
 
@@ -471,6 +478,7 @@ def test_a_worker_refuses_what_it_cannot_run(worker: Worker) -> None:
         worker.add(types.ModuleType("empty"))
 
 
+@pytest.mark.slow
 def test_arguments_may_have_any_name(client: Client, worker: Worker) -> None:
     @task("mail", key=lambda self, **others: f"{self} {len(others)}")
     def named(self: int, to: int, args: int, kwargs: int, delay: int, payload: int) -> list[int]:
@@ -483,6 +491,7 @@ def test_arguments_may_have_any_name(client: Client, worker: Worker) -> None:
     assert named(**given) == [1, 2, 3, 4, 5, 6]
 
 
+@pytest.mark.slow
 def test_a_module_that_a_process_cannot_import_says_why(
     client: Client, worker: Worker, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -536,6 +545,7 @@ def send_with(sender: Sender, due: date) -> str:
     return sender(due)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "function",
     [
@@ -547,9 +557,7 @@ def send_with(sender: Sender, due: date) -> str:
         partial(partial(send_with), Sender()),
     ],
 )
-def test_whatever_can_be_called_can_be_a_task(
-    client: Client, worker: Worker, function: Any
-) -> None:
+def test_any_callable_can_be_a_task(client: Client, worker: Worker, function: Any) -> None:
     send = task("mail", "send")(function)
     with pytest.raises(BadArguments, match="date"):
         send.enqueue(client, due="2030-01-01x")
@@ -558,7 +566,7 @@ def test_whatever_can_be_called_can_be_a_task(
     assert run(client, worker, job_id).result == "tomorrow 2030"
 
 
-def test_a_task_is_no_function_for_another_task() -> None:
+def test_a_task_cannot_wrap_another_task() -> None:
     with pytest.raises(TypeError, match="<task letter of queue mail> is a task already"):
         task("orders")(send_letter)
 
@@ -570,7 +578,7 @@ def test_attributes_of_a_function_are_not_those_of_its_task() -> None:
     assert task("mail")(sent).queue == "mail"
 
 
-def test_rules_of_a_process_must_travel(worker: Worker) -> None:
+def test_process_tasks_need_picklable_exception_rules(worker: Worker) -> None:
     rules: Any = {ValueError: lambda error: None}
     with pytest.raises(
         TypeError, match="rules must be module-level functions for a process handler"
@@ -578,6 +586,7 @@ def test_rules_of_a_process_must_travel(worker: Worker) -> None:
         worker.handler("mail", process=True, rules=rules)
 
 
+@pytest.mark.slow
 def test_importing_tasks_starts_nothing() -> None:
     """No thread, no connection, and none of the libraries that only running needs."""
     program = (

@@ -19,6 +19,9 @@ import structlog
 
 from pgbaton import Client, Counts, Worker, _assemble, task
 
+pytestmark = pytest.mark.slow
+
+
 DOCS = _assemble.source_root() / "docs"
 PAGES = {
     "tasks": ("tasks.md", "task-arguments.md", "schedules.md"),

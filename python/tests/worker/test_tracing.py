@@ -127,7 +127,8 @@ def test_a_job_without_a_trace_begins_one(
     assert span.parent is None
 
 
-def test_what_a_handler_enqueues_is_in_its_trace(
+@pytest.mark.slow
+def test_jobs_that_a_handler_enqueues_join_its_trace(
     dsn: str, client: Client, spans: InMemorySpanExporter, tracer: Tracer
 ) -> None:
     client.create_queue("next")
@@ -151,6 +152,7 @@ def test_what_a_handler_enqueues_is_in_its_trace(
     assert is_child(two, one)
 
 
+@pytest.mark.slow
 def test_every_way_to_enqueue_takes_the_span_along(
     dsn: str, client: Client, tracer: Tracer
 ) -> None:
@@ -197,6 +199,7 @@ def test_a_context_that_is_too_large_is_cut(client: Client, tracer: Tracer) -> N
     assert client.get_job(none).headers == {"mine": "x" * 4080}
 
 
+@pytest.mark.slow
 def test_failed_attempts_are_errors_and_all_are_children_of_the_producer(
     dsn: str, client: Client, spans: InMemorySpanExporter, tracer: Tracer
 ) -> None:
@@ -232,6 +235,7 @@ def test_failed_attempts_are_errors_and_all_are_children_of_the_producer(
     assert found[str(later), 1].status.is_unset
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["async", "thread"])
 def test_a_tracer_that_fails_fails_the_attempt_only(
     dsn: str,
@@ -275,6 +279,7 @@ HOSTILE = [
 ]
 
 
+@pytest.mark.slow
 def test_hostile_headers_stop_no_job(dsn: str, client: Client, spans: InMemorySpanExporter) -> None:
     worker = Worker(dsn)
     worker.handler("mail")(lambda job: job.headers)
@@ -286,7 +291,7 @@ def test_hostile_headers_stop_no_job(dsn: str, client: Client, spans: InMemorySp
     assert len(consumers(spans)) == len(HOSTILE)
 
 
-def test_headers_that_are_none_are_refused(client: Client) -> None:
+def test_invalid_headers_are_refused(client: Client) -> None:
     with pytest.raises(pgbaton.PayloadTooLarge):
         client.enqueue_job("mail", headers={"a": "x" * 5000})
     for headers in ({"a": 1}, {"a": None}, {"a": {}}):
@@ -321,6 +326,7 @@ PROGRAM = """
 """
 
 
+@pytest.mark.slow
 def test_without_the_extra_headers_are_just_carried(dsn: str, client: Client) -> None:
     done = subprocess.run(
         [sys.executable, "-c", textwrap.dedent(PROGRAM), dsn],

@@ -17,6 +17,9 @@ from workers import running, wait_for_state, wait_until
 
 from pgbaton import Client, _assemble
 
+pytestmark = pytest.mark.slow
+
+
 PAGES = ("worker.md", "deployment.md", "codecs.md", "streams.md")
 TEXT = "".join((_assemble.source_root() / "docs" / name).read_text("utf-8") for name in PAGES)
 

@@ -8,6 +8,9 @@ from worker_matrix import judge
 from worker_matrix.log import Log
 from worker_matrix.modes import MODES
 
+pytestmark = pytest.mark.slow
+
+
 KILL = {"what": "killed", "worker": "first"}
 PAUSE = {"what": "paused", "at": 0, "keys": None}
 RESUME = {"what": "resuming", "at": 100}
@@ -100,5 +103,5 @@ def test_a_rule_notices_its_faults(rule):
         {"lines": [PAUSE | {"keys": ["b"]}, *call(1, at=50), RESUME]},
     ],
 )
-def test_what_is_allowed_breaks_no_rule(allowed):
+def test_allowed_behaviour_breaks_no_rule(allowed):
     assert broken(**allowed) == []

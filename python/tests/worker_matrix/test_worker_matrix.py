@@ -18,6 +18,9 @@ from worker_matrix.events import EVENTS
 from worker_matrix.judge import broken_rules
 from worker_matrix.modes import MODES
 
+pytestmark = pytest.mark.slow
+
+
 # A cell mostly waits, and has up to ten of the server's hundred connections.
 SIDE_BY_SIDE = int(os.environ.get("MATRIX_CELLS") or 8)
 CELLS = [
@@ -85,7 +88,6 @@ def runs(request, server_dsn, template, tmp_path_factory):
     pool.shutdown(cancel_futures=True)
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     ("event", "mode"),

@@ -99,13 +99,13 @@ def violations(page: Page) -> list[str]:
 
 
 @pytest.mark.sample(1)
-def test_it_finds_what_is_wrong(page: Page) -> None:
+def test_axe_detects_planted_violations(page: Page) -> None:
     page.evaluate("document.querySelector('nav').append(document.createElement('button'))")
     assert any("button-name" in found for found in violations(page))
 
 
 @pytest.mark.sample(1)
-def test_every_view(page: Page) -> None:
+def test_every_view_is_accessible(page: Page) -> None:
     expect(row(page, "queues", "mail")).to_be_visible()
     found = {}
     for section in VIEWS:
@@ -121,7 +121,7 @@ def test_every_view(page: Page) -> None:
     assert found == {section: [] for section in VIEWS}
 
 
-def test_the_key_and_queue_views(page: Page, desk: Desk) -> None:
+def test_key_and_queue_views_are_accessible(page: Page, desk: Desk) -> None:
     for address, last in (("key/orders/ann", "#key-waiting li"), ("queue/orders", "#queue canvas")):
         page.goto(f"{desk.served.url}/#{address}")
         expect(page.locator(last).first).to_be_visible()
@@ -131,7 +131,7 @@ def test_the_key_and_queue_views(page: Page, desk: Desk) -> None:
 
 
 @pytest.mark.parametrize("which", ["dead", "waiting", "running", "ended"])
-def test_a_job_with_all_that_opens(page: Page, desk: Desk, which: str) -> None:
+def test_expanded_job_details_are_accessible(page: Page, desk: Desk, which: str) -> None:
     detail = show_job(page, getattr(desk, which))
     expect(detail.get_by_role("heading", name="Payload")).to_be_visible()
     unfold(page)
@@ -139,7 +139,7 @@ def test_a_job_with_all_that_opens(page: Page, desk: Desk, which: str) -> None:
 
 
 @pytest.mark.sample(1)
-def test_questions_and_answers(page: Page) -> None:
+def test_dialogs_are_accessible(page: Page) -> None:
     line = row(page, "queues", "mail")
     line.get_by_role("button", name="Limits of queue mail").click()
     expect(page.get_by_role("dialog", name="Limits of queue mail")).to_be_visible()
@@ -152,7 +152,7 @@ def test_questions_and_answers(page: Page) -> None:
 
 
 @pytest.mark.sample(1)
-def test_what_is_said(page: Page, desk: Desk) -> None:
+def test_messages_are_accessible(page: Page, desk: Desk) -> None:
     go(page, "queues")
     for is_bad in (False, True):
         page.evaluate(
@@ -172,7 +172,7 @@ def test_what_is_said(page: Page, desk: Desk) -> None:
 
 @pytest.mark.parametrize("look", LOOKS)
 @pytest.mark.sample(1)
-def test_signing_in(browser: Browser, guarded: Served, look: str) -> None:
+def test_the_sign_in_form_is_accessible(browser: Browser, guarded: Served, look: str) -> None:
     for page in opened(browser, guarded, **LOOKS[look]):
         page.get_by_label("Token").fill("wrong")
         page.get_by_role("button", name="Sign in").click()

@@ -73,7 +73,7 @@ def test_limits_are_set_changed_and_removed(page: Page, client: Client, queue: s
     assert limits_of(client, queue) is None
 
 
-def test_leaving_it_changes_nothing(page: Page, client: Client, queue: str) -> None:
+def test_cancelling_the_form_changes_nothing(page: Page, client: Client, queue: str) -> None:
     client.set_queue_limits(queue, max_running=2)
     expect(line_of(page, queue)).to_contain_text("0 of 2 run")
     dialog = form(page, queue)
@@ -89,7 +89,7 @@ def test_leaving_it_changes_nothing(page: Page, client: Client, queue: str) -> N
     assert found.max_running == 2
 
 
-def test_what_is_refused_is_asked_again(page: Page, client: Client, queue: str) -> None:
+def test_refused_limits_reopen_the_form(page: Page, client: Client, queue: str) -> None:
     dialog = form(page, queue)
     dialog.get_by_label(START).fill("60")
     set_limits(dialog)
@@ -134,7 +134,7 @@ def test_queues_with_keys_have_limits_of_each_key(
     assert found.key_limit == (None if policy == "fifo" else 3)
 
 
-def test_by_keyboard_on_a_telephone(
+def test_the_form_works_by_keyboard_on_a_narrow_screen(
     browser: Browser, gateway: Served, client: Client, queue: str
 ) -> None:
     for page in opened(browser, gateway, viewport={"width": 375, "height": 667}):
@@ -164,7 +164,7 @@ def test_by_keyboard_on_a_telephone(
         assert found.max_running == 7
 
 
-def test_who_may_not_set_them_is_not_offered_them(
+def test_the_form_is_hidden_from_roles_that_cannot_set_limits(
     browser: Browser, guarded: Served, client: Client, queue: str, roles: dict[str, str]
 ) -> None:
     other = f"{queue}-other"

@@ -18,6 +18,9 @@ from serving import Served, database, serving
 from pgbaton import Client, JobState, _assemble
 from pgbaton.cli._app import app
 
+pytestmark = pytest.mark.slow
+
+
 PAGE = (_assemble.source_root() / "docs" / "operator-tasks.md").read_text()
 COMMANDS = re.findall(r"^\| [^|]+ \| [^|]+ \| `([^`]+)` \|$", PAGE, re.M)
 # The clicks and fields that each task of the page takes from Home.
@@ -261,7 +264,7 @@ def scene(browser: Browser, desk: tuple[Served, Client]) -> Iterator[Scene]:
     client.drop_queue(queue, force=True)
 
 
-def test_there_are_twenty() -> None:
+def test_the_guide_has_twenty_tasks() -> None:
     assert list(STEPS) == list(TASKS) == list(range(1, 21))
     assert len(COMMANDS) == 20
 
@@ -276,7 +279,7 @@ def test_a_task_takes_its_number_of_steps(scene: Scene, number: int) -> None:
 
 
 @pytest.mark.parametrize("words", COMMANDS)
-def test_the_command_line_has_these_words(words: str) -> None:
+def test_the_guides_commands_exist(words: str) -> None:
     program, *rest = shlex.split(words.replace("ID", "17"))
     assert program == "pgbaton"
     command = typer.main.get_command(app)

@@ -68,7 +68,7 @@ def test_a_blocked_key_says_why_and_is_retried_by_keyboard(
     assert client.get_job(job_id).state == JobState.RETRY
 
 
-def test_a_question_is_answered_by_keyboard(page: Page, client: Client, orders: str) -> None:
+def test_a_dialog_is_answered_by_keyboard(page: Page, client: Client, orders: str) -> None:
     job_id = dead_id(client, orders)
     broken = row(page, "blocked", orders).filter(has_text="broken")
     button = broken.get_by_role("button", name=f"Skip job {job_id} of key broken")
@@ -89,7 +89,7 @@ def test_a_question_is_answered_by_keyboard(page: Page, client: Client, orders: 
     assert client.get_job(job_id).resolution == "skipped"
 
 
-def test_a_question_that_opens_as_another_closes_is_answered(
+def test_a_dialog_that_opens_as_another_closes_is_answered(
     page: Page, client: Client, orders: str
 ) -> None:
     job_id = dead_id(client, orders)
@@ -103,7 +103,7 @@ def test_a_question_that_opens_as_another_closes_is_answered(
     assert client.get_job(job_id).resolution == "skipped"
 
 
-def test_a_double_click_is_one_wish(page: Page, client: Client, queue: str) -> None:
+def test_a_double_click_acts_once(page: Page, client: Client, queue: str) -> None:
     """What asks nothing is done once, while it goes on and when it just was done."""
     client.create_schedule(f"of {queue}", queue, "0 3 * * *")
     button = row(page, "schedules", queue).get_by_role("button", name="Run now")
@@ -229,7 +229,7 @@ def test_every_attempt_is_shown(page: Page, client: Client, queue: str) -> None:
     assert page.locator("main img, main script").count() == 0
 
 
-def test_jobs_are_found_by_a_filter_that_stands_in_the_address(
+def test_the_job_filter_is_kept_in_the_url(
     page: Page, client: Client, queue: str, orders: str
 ) -> None:
     made = client.enqueue_batch(queue, [{"n": n, "of": queue} for n in range(120)], tags=["t"])
@@ -312,7 +312,7 @@ def test_workers_are_listed(page: Page, client: Client, queue: str) -> None:
     expect(cells.nth(2)).to_have_text("eu")
 
 
-def test_what_jobs_say_is_never_html(page: Page, client: Client) -> None:
+def test_job_text_is_never_rendered_as_html(page: Page, client: Client) -> None:
     name = f"hostile {SHORT} {uuid.uuid4().hex[:8]}"
     client.create_fifo_queue(name, max_attempts=1)
     job_id = client.enqueue_job(name, {HOSTILE: HOSTILE}, singleton_key=HOSTILE, tags=[HOSTILE])
@@ -357,7 +357,7 @@ def test_numbers_are_shown_as_they_are_stored(
     assert [exactly(part) for part in shown.all_inner_texts()] == [wanted, wanted]
 
 
-def test_ids_beyond_what_a_browser_counts_to(
+def test_ids_beyond_javascripts_safe_integers(
     browser: Browser, server_dsn: str, template: str
 ) -> None:
     """2^53 + 1 is 2^53 there, which would be another job."""
@@ -380,7 +380,7 @@ def test_ids_beyond_what_a_browser_counts_to(
             assert client.get_job(job_id).state == JobState.RETRY
 
 
-def test_focus_stays_while_the_page_is_drawn_anew(page: Page, orders: str) -> None:
+def test_focus_survives_a_refresh(page: Page, orders: str) -> None:
     button = row(page, "blocked", orders).get_by_role("button", name="Retry").first
     button.focus()
     before = page.locator("#connection").inner_text()
@@ -388,7 +388,7 @@ def test_focus_stays_while_the_page_is_drawn_anew(page: Page, orders: str) -> No
     expect(button).to_be_focused()
 
 
-def test_it_can_be_found_without_eyes(page: Page, orders: str) -> None:
+def test_the_page_can_be_navigated_with_a_screen_reader(page: Page, orders: str) -> None:
     expect(row(page, "blocked", orders)).to_have_count(2)
     for role in ("banner", "navigation", "main"):
         expect(page.get_by_role(role)).to_have_count(1)  # type: ignore[arg-type]
@@ -423,14 +423,16 @@ def luminance(page: Page, what: str) -> float:
 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_it_is_dark_where_that_is_wished(browser: Browser, gateway: Served, scheme: str) -> None:
+def test_the_page_follows_the_dark_mode_preference(
+    browser: Browser, gateway: Served, scheme: str
+) -> None:
     for page in opened(browser, gateway, color_scheme=scheme):
         paper, ink = luminance(page, "backgroundColor"), luminance(page, "color")
         assert (paper > ink) == (scheme == "light")
         assert (max(paper, ink) + 0.05) / (min(paper, ink) + 0.05) > 7
 
 
-def test_it_fits_a_narrow_screen(browser: Browser, gateway: Served, orders: str) -> None:
+def test_the_page_fits_a_narrow_screen(browser: Browser, gateway: Served, orders: str) -> None:
     for page in opened(browser, gateway, viewport={"width": 400, "height": 800}):
         expect(row(page, "blocked", orders)).to_have_count(2)
         expect(row(page, "queues", orders)).to_be_visible()
@@ -451,7 +453,7 @@ def test_a_token_is_asked_for_once(browser: Browser, guarded: Served, orders: st
         expect(page.get_by_label("Token")).to_be_hidden()
 
 
-def test_who_may_not_look_is_told_so(browser: Browser, guarded: Served) -> None:
+def test_a_role_without_read_access_is_told_so(browser: Browser, guarded: Served) -> None:
     for page in opened(browser, guarded):
         page.get_by_label("Token").fill("till")
         page.keyboard.press("Enter")

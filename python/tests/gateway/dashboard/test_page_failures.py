@@ -1,4 +1,4 @@
-"""The page when something comes between: late answers, a clock that is wrong, a lost connection."""
+"""The dashboard with late responses, a wrong clock or a lost connection."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def fail(client: Client, queue: str, count: int, error: str = "timeout") -> list
 # Answers that come late ------------------------------------------------------------------------
 
 
-def test_what_was_typed_last_is_shown(page: Page, orders: str) -> None:
+def test_the_latest_search_wins(page: Page, orders: str) -> None:
     section = go(page, "blocked")
     section.get_by_label("Blocked in").select_option(orders)
     expect(section.locator("#blocked-table tbody tr")).to_have_count(2)
@@ -43,7 +43,9 @@ def test_what_was_typed_last_is_shown(page: Page, orders: str) -> None:
     expect(rows).to_contain_text("slow")
 
 
-def test_a_job_is_whole_before_the_first_picture(page: Page, client: Client, orders: str) -> None:
+def test_job_details_are_complete_before_the_first_overview_arrives(
+    page: Page, client: Client, orders: str
+) -> None:
     """The list of queues comes with the picture, which may come late."""
     held = Held(page, re.compile("/ui/live"))
     page.reload()
@@ -75,7 +77,9 @@ def test_the_queue_that_was_chosen_last_is_shown(
         page.unroute_all()
 
 
-def test_all_that_match_are_those_that_are_shown(page: Page, client: Client, queue: str) -> None:
+def test_a_bulk_action_uses_the_filter_that_is_shown(
+    page: Page, client: Client, queue: str
+) -> None:
     """However late the answer to an earlier search comes, and whatever the form says since."""
     fail(client, queue, 60, "timeout")
     fail(client, queue, 2, "refused")
@@ -107,7 +111,7 @@ def test_all_that_match_are_those_that_are_shown(page: Page, client: Client, que
     assert "half" not in page.url
 
 
-def test_all_are_offered_once_they_are_shown(page: Page, client: Client, queue: str) -> None:
+def test_bulk_actions_appear_once_results_are_shown(page: Page, client: Client, queue: str) -> None:
     """Who narrows a list and clicks at once means the narrower one."""
     fail(client, queue, 2)
     section = go(page, "dead")
@@ -159,7 +163,7 @@ def under_way(page: Page, client: Client, queue: str) -> tuple[Page, Held]:
     return page, held
 
 
-def test_stop_stops_although_somebody_searches(
+def test_a_bulk_action_can_be_stopped_during_a_search(
     under_way: tuple[Page, Held], client: Client, queue: str
 ) -> None:
     page, held = under_way
@@ -175,7 +179,7 @@ def test_stop_stops_although_somebody_searches(
     assert client.queue_stats(queue)[0].dlq == 200
 
 
-def test_what_was_done_before_the_connection_was_lost(
+def test_a_lost_connection_reports_the_progress_of_a_bulk_action(
     under_way: tuple[Page, Held], client: Client, queue: str
 ) -> None:
     page, held = under_way
@@ -279,9 +283,7 @@ def in_berlin(browser: Browser, gateway: Served) -> Iterator[Page]:
 @pytest.mark.parametrize(
     "instant", ["2026-10-25T01:30:00.000Z", "2026-10-25T00:30:00.123456+00:00"]
 )
-def test_an_address_stays_the_same_filter(
-    in_berlin: Page, gateway: Served, queue: str, instant: str
-) -> None:
+def test_a_url_keeps_its_filter(in_berlin: Page, gateway: Served, queue: str, instant: str) -> None:
     """An hour comes twice there, and a field has whole seconds."""
     page = in_berlin
     address = f"{gateway.url}/?queue={queue}&created_after={instant.replace('+', '%2B')}#jobs"
@@ -298,7 +300,7 @@ def test_an_address_stays_the_same_filter(
 
 
 @pytest.mark.parametrize("what", ["state=done", "created_after=yesterday", "payload=order 17"])
-def test_a_condition_that_makes_no_sense_is_not_left_out(
+def test_an_invalid_condition_is_not_ignored(
     page: Page, gateway: Served, queue: str, what: str
 ) -> None:
     """Else all of the queue would match."""
@@ -309,7 +311,7 @@ def test_a_condition_that_makes_no_sense_is_not_left_out(
 # Home -------------------------------------------------------------------------------------------
 
 
-def test_health_that_cannot_be_asked_is_not_good_health(page: Page) -> None:
+def test_unavailable_health_is_not_shown_as_healthy(page: Page) -> None:
     picture = {name: {"rows": []} for name in ("limits", "queues", "totals", "workers")}
     picture["health"] = {"error": "canceling statement due to statement timeout"}  # type: ignore[dict-item]
     said = f"event: picture\ndata: {json.dumps(picture)}\n\n"
@@ -321,7 +323,7 @@ def test_health_that_cannot_be_asked_is_not_good_health(page: Page) -> None:
     expect(page.locator("#fine")).to_be_empty()
 
 
-def test_who_may_look_at_no_queue_is_not_told_that_all_is_well(
+def test_a_role_without_queues_is_not_told_that_all_is_well(
     browser: Browser, guarded: Served, client: Client, queue: str, roles: dict[str, str]
 ) -> None:
     """Who may only operate on a queue does not monitor it."""
@@ -337,6 +339,6 @@ def test_who_may_look_at_no_queue_is_not_told_that_all_is_well(
     client.revoke_queue(roles["narrow"], queue, "operate")
 
 
-def test_an_address_that_is_no_address(page: Page) -> None:
+def test_a_malformed_url(page: Page) -> None:
     page.goto(f"{page.url.split('#')[0]}#job/%zz")
     expect(page.locator("#job-detail")).to_contain_text("there is no message")

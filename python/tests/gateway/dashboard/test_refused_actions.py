@@ -1,4 +1,4 @@
-"""Each action of the page that is refused says why: what it is about changed meanwhile."""
+"""The dashboard explains each action that the server refuses."""
 
 from __future__ import annotations
 
@@ -69,13 +69,13 @@ def refused(place: Place, words: str) -> None:
     expect(place.page.get_by_role("dialog")).to_be_hidden()
 
 
-def test_of_a_retry(place: Place) -> None:
+def test_a_refused_retry_is_explained(place: Place) -> None:
     job_id = place.dead()
     place.press(place.button(job_id, "Retry"), lambda: place.client.skip_job(place.queue, job_id))
     refused(place, f"job {job_id} .*(is not|was|has ended|failed|cannot)")
 
 
-def test_of_a_job_that_is_to_run_now(place: Place) -> None:
+def test_a_refused_run_now_is_explained(place: Place) -> None:
     job_id = place.client.enqueue_job(place.queue, delay="1 hour")
     button = place.button(job_id, "Run now")
     place.press(button, lambda: place.client.cancel_jobs(job_ids=[job_id]))
@@ -83,7 +83,7 @@ def test_of_a_job_that_is_to_run_now(place: Place) -> None:
 
 
 @pytest.mark.parametrize("word", ["Skip", "Requeue", "Delete"])
-def test_of_a_dead_letter(place: Place, word: str) -> None:
+def test_a_refused_dead_letter_action_is_explained(place: Place, word: str) -> None:
     job_id = place.dead()
     place.ask(place.button(job_id, word))
     place.client.skip_job(place.queue, job_id)
@@ -92,7 +92,7 @@ def test_of_a_dead_letter(place: Place, word: str) -> None:
 
 
 @pytest.mark.parametrize("word", ["Reschedule", "Priority", "Cancel", "Delete"])
-def test_of_a_job_that_waits(place: Place, word: str) -> None:
+def test_a_refused_action_on_a_waiting_job_is_explained(place: Place, word: str) -> None:
     job_id = place.client.enqueue_job(place.queue)
     place.ask(place.button(job_id, word))
     [job] = place.client.claim_job_batch("w", [place.queue])
@@ -101,7 +101,7 @@ def test_of_a_job_that_waits(place: Place, word: str) -> None:
     refused(place, f"job {job_id} ")
 
 
-def test_of_a_job_that_waits_for_another(place: Place) -> None:
+def test_a_refused_action_on_a_dependent_job_is_explained(place: Place) -> None:
     parent = place.client.enqueue_job(place.queue)
     job_id = place.client.enqueue_job(place.queue, after=[parent])
     place.ask(place.button(job_id, "Stop waiting"))
@@ -110,7 +110,7 @@ def test_of_a_job_that_waits_for_another(place: Place) -> None:
     refused(place, f"job {job_id} ")
 
 
-def test_of_a_job_that_is_gone(place: Place) -> None:
+def test_an_action_on_a_deleted_job_is_explained(place: Place) -> None:
     job_id = place.dead()
     place.client.skip_job(place.queue, job_id)
     place.ask(place.button(job_id, "Erase"))
@@ -121,7 +121,7 @@ def test_of_a_job_that_is_gone(place: Place) -> None:
 
 
 @pytest.mark.parametrize("word", ["Pause", "Resume"])
-def test_of_a_queue_that_is_gone(place: Place, word: str) -> None:
+def test_an_action_on_a_dropped_queue_is_explained(place: Place, word: str) -> None:
     if word == "Resume":
         place.client.pause_queue(place.queue)
     place.client.enqueue_job(place.queue)
@@ -132,7 +132,7 @@ def test_of_a_queue_that_is_gone(place: Place, word: str) -> None:
     place.client.create_queue(place.queue)
 
 
-def test_of_limits_of_a_queue_that_is_gone(place: Place) -> None:
+def test_setting_limits_of_a_dropped_queue_is_explained(place: Place) -> None:
     place.client.enqueue_job(place.queue)
     line = row(place.page, "queues", place.queue)
     place.ask(line.get_by_role("button", name="Limits of queue"))
@@ -145,7 +145,7 @@ def test_of_limits_of_a_queue_that_is_gone(place: Place) -> None:
 
 
 @pytest.mark.parametrize("word", ["Pause key", "Resume key"])
-def test_of_a_key(place: Place, word: str) -> None:
+def test_a_refused_key_action_is_explained(place: Place, word: str) -> None:
     place.client.drop_queue(place.queue)
     place.client.create_fifo_queue(place.queue)
     job_id = place.client.enqueue_job(place.queue, singleton_key="ann")
@@ -159,7 +159,7 @@ def test_of_a_key(place: Place, word: str) -> None:
 
 
 @pytest.mark.parametrize("word", ["Run now", "Pause", "Resume"])
-def test_of_a_schedule_that_is_gone(place: Place, word: str) -> None:
+def test_an_action_on_a_deleted_schedule_is_explained(place: Place, word: str) -> None:
     name = f"of {place.queue}"
     place.client.create_schedule(name, place.queue, "0 3 * * *")
     if word == "Resume":
@@ -169,7 +169,7 @@ def test_of_a_schedule_that_is_gone(place: Place, word: str) -> None:
     refused(place, f'schedule "{name}"')
 
 
-def test_of_all_that_match(place: Place) -> None:
+def test_a_refused_bulk_action_is_explained(place: Place) -> None:
     place.client.enqueue_job(place.queue)
     page = place.page
     filters(page)
@@ -190,7 +190,7 @@ def test_of_all_that_match(place: Place) -> None:
         ("In queue", "nowhere", 'queue "nowhere" does not exist'),
     ],
 )
-def test_a_filter_that_makes_no_sense(page: Page, label: str, text: str, words: str) -> None:
+def test_an_invalid_filter_is_explained(page: Page, label: str, text: str, words: str) -> None:
     filters(page)
     page.get_by_label(label).fill(text)
     page.locator("#search").get_by_role("button", name="Search").click()
@@ -217,7 +217,7 @@ def narrowed(
     client.revoke_queue(roles["narrow"], queue, "monitor")
 
 
-def test_what_may_not_be_done_any_more(narrowed: tuple[Place, Callable[[], None]]) -> None:
+def test_a_revoked_permission_is_explained(narrowed: tuple[Place, Callable[[], None]]) -> None:
     place, revoke = narrowed
     [job] = place.client.find_jobs({"queue": place.queue}).job_ids
     place.ask(place.button(job, "Reschedule"))
@@ -229,7 +229,7 @@ def test_what_may_not_be_done_any_more(narrowed: tuple[Place, Callable[[], None]
     refused(place, "you may not cancel it")
 
 
-def test_a_gateway_that_is_not_there(place: Place) -> None:
+def test_an_unreachable_gateway_is_explained(place: Place) -> None:
     job_id = place.client.enqueue_job(place.queue)
     place.ask(place.button(job_id, "Cancel"))
     place.page.evaluate("""() => {

@@ -74,7 +74,7 @@ def crowd(browser: Browser, crowded: tuple[Served, Client]) -> Iterator[Page]:
     yield from opened(browser, crowded[0])
 
 
-def test_home_says_first_what_is_wrong(crowd: Page) -> None:
+def test_home_lists_problems_first(crowd: Page) -> None:
     troubles = crowd.get_by_role("list", name="Warnings").get_by_role("listitem")
     first = troubles.filter(has_text="orders")
     expect(first).to_contain_text("300 keys blocked, the longest for")
@@ -131,7 +131,9 @@ def test_blocked_keys_are_filtered_and_paged(crowd: Page) -> None:
 
 @pytest.mark.parametrize("width", [375, 800, 1057, 1280])
 @pytest.mark.sample(1)
-def test_every_view_fits(browser: Browser, crowded: tuple[Served, Client], width: int) -> None:
+def test_every_view_fits_the_screen(
+    browser: Browser, crowded: tuple[Served, Client], width: int
+) -> None:
     for page in opened(browser, crowded[0], viewport={"width": width, "height": 800}):
         expect(row(page, "queues", "orders")).to_be_visible()
         page.get_by_role("button", name="Show 49 idle queues").click()
@@ -160,7 +162,7 @@ def search(page: Page, **fields: str) -> Locator:
     return page.locator("#bulk")
 
 
-def test_all_that_match_are_counted_retried_and_counted(
+def test_matching_jobs_are_counted_and_retried(
     page: Page, client: Client, gateway_dsn: str
 ) -> None:
     name = f"bulk-{uuid.uuid4().hex[:8]}"
@@ -190,7 +192,7 @@ def test_all_that_match_are_counted_retried_and_counted(
     client.drop_queue(name, force=True)
 
 
-def test_all_that_match_are_moved(page: Page, client: Client) -> None:
+def test_matching_jobs_are_moved(page: Page, client: Client) -> None:
     name = f"moved-{uuid.uuid4().hex[:8]}"
     client.create_queue(name)
     made = client.enqueue_batch(name, range(1200), job_type="mail")
@@ -214,7 +216,7 @@ def test_all_that_match_are_moved(page: Page, client: Client) -> None:
     client.drop_queue(name, force=True)
 
 
-def test_what_goes_on_can_be_stopped(crowd: Page, crowded: tuple[Served, Client]) -> None:
+def test_a_bulk_action_can_be_stopped(crowd: Page, crowded: tuple[Served, Client]) -> None:
     _, client = crowded
     go(crowd, "dead").get_by_label("Queue", exact=True).select_option("mail")
     crowd.get_by_role("button", name="Skip all dead letters of mail", exact=True).click()
@@ -233,7 +235,7 @@ def test_what_goes_on_can_be_stopped(crowd: Page, crowded: tuple[Served, Client]
     assert client.live_stats("mail")[0].dlq == LETTERS - skipped
 
 
-def test_nothing_is_offered_for_all_jobs_there_are(page: Page, client: Client, queue: str) -> None:
+def test_no_bulk_action_is_offered_without_a_filter(page: Page, client: Client, queue: str) -> None:
     client.enqueue_batch(queue, [1, 2, 3])
     bulk = search(page)
     expect(bulk).to_be_hidden()
@@ -250,7 +252,7 @@ def test_nothing_is_offered_for_all_jobs_there_are(page: Page, client: Client, q
     assert client.live_stats(queue)[0].pending == 0
 
 
-def test_what_fails_again_meanwhile_is_not_retried_again(
+def test_a_job_that_fails_again_during_a_bulk_retry_is_retried_once(
     gateway: Served, client: Client, queue: str
 ) -> None:
     client.update_queue(queue, max_attempts=1)
@@ -292,7 +294,7 @@ def press(page: Page, word: str) -> None:
     page.locator("#job-detail").get_by_role("button", name=f"{word} job").click()
 
 
-def test_a_job_is_moved_in_time_and_in_line(page: Page, client: Client, queue: str) -> None:
+def test_a_job_is_rescheduled_and_reprioritised(page: Page, client: Client, queue: str) -> None:
     job_id = client.enqueue_job(queue, delay="1 hour")
     show_job(page, job_id)
     press(page, "Reschedule")
@@ -315,9 +317,7 @@ def test_a_job_is_moved_in_time_and_in_line(page: Page, client: Client, queue: s
     assert [job.id for job in client.claim_job_batch("w", [queue])] == [job_id]
 
 
-def test_a_job_that_runs_now_is_not_later_whatever_the_last_picture_said(
-    page: Page, client: Client, queue: str
-) -> None:
+def test_run_now_is_shown_despite_a_stale_overview(page: Page, client: Client, queue: str) -> None:
     job_id = client.enqueue_job(queue, delay="1 hour")
     no = {"status": 503, "json": {"error": "not now"}}
     page.route("**/ui/live", lambda route: route.fulfill(**no))  # no picture sets the clock right
@@ -334,7 +334,7 @@ def test_a_job_that_runs_now_is_not_later_whatever_the_last_picture_said(
     expect(buttons).to_have_text(["Reschedule", "Priority", "Cancel", "Delete"])
 
 
-def test_behind_others_of_its_key_it_says_so(page: Page, client: Client, orders: str) -> None:
+def test_a_job_behind_others_of_its_key_says_so(page: Page, client: Client, orders: str) -> None:
     [waiting] = client.find_jobs(
         {"queue": orders, "states": ["waiting"], "singleton_key": "slow"}
     ).job_ids
@@ -444,7 +444,7 @@ def test_a_payload_is_a_tree_with_the_numbers_as_they_are(
     assert set(numbers) == set(shown)
 
 
-def test_the_time_of_a_job_is_a_bar(page: Page, client: Client, queue: str) -> None:
+def test_a_jobs_timeline_is_drawn(page: Page, client: Client, queue: str) -> None:
     job_id = client.enqueue_job(queue, max_attempts=3)
     [job] = client.claim_job_batch("w", [queue])
     client.fail_job(job.id, "no", job.lease_token, retry_in="0")
@@ -486,7 +486,7 @@ def test_home_names_a_queue_with_a_paused_key(page, client, orders):
     expect(paused).not_to_contain_text("resume_key")
 
 
-def test_a_customer_is_paused(page: Page, client: Client, orders: str) -> None:
+def test_a_key_is_paused(page: Page, client: Client, orders: str) -> None:
     """A key, from one of its jobs or where it is blocked."""
     [job] = client.list_dead_jobs(orders)
     detail = show_job(page, job.id)
@@ -545,7 +545,7 @@ def signed_in(browser: Browser, served: Served, token: str) -> Iterator[Page]:
         yield page
 
 
-def test_who_may_only_look_is_offered_nothing_else(
+def test_a_monitor_role_is_offered_no_actions(
     browser: Browser, guarded: Served, client: Client, queue: str
 ) -> None:
     job_id = client.enqueue_job(queue)
@@ -561,7 +561,7 @@ def test_who_may_only_look_is_offered_nothing_else(
         expect(search(page, **{"In queue": queue})).to_be_hidden()
 
 
-def test_who_is_narrowed_is_offered_what_concerns_its_queues(
+def test_a_restricted_role_is_offered_actions_for_its_queues(
     browser: Browser, guarded: Served, client: Client, queue: str, roles: dict[str, str]
 ) -> None:
     other = f"{queue}-other"
@@ -586,7 +586,10 @@ def test_who_is_narrowed_is_offered_what_concerns_its_queues(
     client.drop_queue(other, force=True)
 
 
-def test_what_is_not_offered_is_refused(guarded: Served, client: Client, queue: str) -> None:
+@pytest.mark.slow
+def test_the_server_refuses_actions_that_are_not_offered(
+    guarded: Served, client: Client, queue: str
+) -> None:
     job_id = client.enqueue_job(queue)
     eye = guarded.of("eye")
     for path, body in (
@@ -619,7 +622,7 @@ def test_what_is_not_offered_is_refused(guarded: Served, client: Client, queue: 
         ("pause", {"more": 1}, 400),
     ],
 )
-def test_what_makes_no_sense_is_refused(
+def test_invalid_actions_are_refused(
     gateway: Served, client: Client, queue: str, path: str, body: dict[str, Any], status: int
 ) -> None:
     job_id = client.enqueue_job(queue)
@@ -675,7 +678,7 @@ def test_charts_begin_before_the_page_was_opened(
         expect(chart).to_have_attribute("d", re.compile("^M.*L"))
 
 
-def test_the_past_is_an_hour_and_has_a_point_every_few_seconds() -> None:
+def test_chart_history_covers_an_hour() -> None:
     series: _watch.Series = {}
     for second in range(0, 8000, 2):
         _watch.remember(series, "q", (second, second))
@@ -688,7 +691,7 @@ def test_the_past_is_an_hour_and_has_a_point_every_few_seconds() -> None:
     assert list(_watch.moving(series)) == ["q"]
 
 
-def test_the_past_goes_on_when_the_clock_is_set_back() -> None:
+def test_chart_history_continues_when_the_clock_is_set_back() -> None:
     series: _watch.Series = {}
     for second in (*range(0, 600, 10), *range(300, 400, 10)):
         _watch.remember(series, "q", (second, second))

@@ -80,7 +80,7 @@ def test_a_key_is_followed_and_repaired(page, client, fifo):
     expect(view.get_by_role("button", name="Resume key")).to_be_visible()
 
 
-def test_the_line_of_a_key_does_not_wait_for_its_history(page, gateway, client, fifo):
+def test_a_keys_jobs_load_before_its_history(page, gateway, client, fifo):
     made = client.enqueue_batch(fifo, range(50), ["k"] * 50)
     for _ in range(22):
         finish_next(client, fifo)
@@ -256,7 +256,7 @@ def mounted(gateway_dsn, orders):
             thread.join()
 
 
-def test_it_works_under_a_prefix_behind_a_proxy(browser, mounted, client, orders):
+def test_the_dashboard_works_under_a_proxy_prefix(browser, mounted, client, orders):
     poll(lambda: client.queue_history(orders), 90)  # a gateway takes a sample when it starts
     for page in opened(browser, mounted):  # fails on any request outside the prefix
         row(page, "queues", orders).get_by_role("link", name=orders).click()

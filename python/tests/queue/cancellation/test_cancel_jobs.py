@@ -24,7 +24,7 @@ def acknowledge(db: Session, job: int, token: int) -> None:
     db.rows("select pgbaton.acknowledge_cancellation(%s, true, %s)", job, token)
 
 
-def test_a_waiting_job(fifo: Session, sound: Sound) -> None:
+def test_cancelling_a_waiting_job(fifo: Session, sound: Sound) -> None:
     first, waiting, last = (fifo.enqueue("q", "k") for _ in range(3))
     assert cancel(fifo, waiting) == ([waiting], [])
     assert state(fifo, waiting) == "unscheduled"
@@ -32,7 +32,7 @@ def test_a_waiting_job(fifo: Session, sound: Sound) -> None:
     sound()
 
 
-def test_a_running_job_whose_worker_acknowledges(fifo: Session, sound: Sound) -> None:
+def test_cancelling_a_running_job_whose_worker_acknowledges(fifo: Session, sound: Sound) -> None:
     fifo.rows("select pgbaton.worker_heartbeat(%s)", f"worker {fifo.pid}")
     job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
     claimed = fifo.claim("q")
@@ -45,7 +45,9 @@ def test_a_running_job_whose_worker_acknowledges(fifo: Session, sound: Sound) ->
     sound()
 
 
-def test_a_running_job_whose_lease_ends(fifo: Session, clock: Clock, sound: Sound) -> None:
+def test_cancelling_a_running_job_whose_lease_expires(
+    fifo: Session, clock: Clock, sound: Sound
+) -> None:
     job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
     claimed = fifo.claim("q", lease="1 minute")
     cancel(fifo, job)
@@ -59,7 +61,7 @@ def test_a_running_job_whose_lease_ends(fifo: Session, clock: Clock, sound: Soun
     sound()
 
 
-def test_a_job_that_waits_to_be_retried(fifo: Session, clock: Clock, sound: Sound) -> None:
+def test_cancelling_a_job_that_awaits_a_retry(fifo: Session, clock: Clock, sound: Sound) -> None:
     job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
     assert fail(fifo, fifo.claim("q")) == "retry"
     assert cancel(fifo, job) == ([job], [])
@@ -69,7 +71,7 @@ def test_a_job_that_waits_to_be_retried(fifo: Session, clock: Clock, sound: Soun
     sound()
 
 
-def test_a_head_with_siblings(fifo: Session, sound: Sound) -> None:
+def test_cancelling_the_first_job_of_a_key(fifo: Session, sound: Sound) -> None:
     head, second, third = (fifo.enqueue("q", "k") for _ in range(3))
     assert cancel(fifo, head) == ([head], [])
     claimed = fifo.claim("q")
@@ -79,7 +81,7 @@ def test_a_head_with_siblings(fifo: Session, sound: Sound) -> None:
     sound()
 
 
-def test_twice(fifo: Session, sound: Sound) -> None:
+def test_cancelling_twice(fifo: Session, sound: Sound) -> None:
     running, waiting, last = (fifo.enqueue("q", "k") for _ in range(3))
     claimed = fifo.claim("q")
     assert cancel(fifo, running, waiting) == ([running, waiting], [])
@@ -95,7 +97,7 @@ def test_twice(fifo: Session, sound: Sound) -> None:
 
 
 @pytest.mark.parametrize("order", ["completed, then cancelled", "cancelled, then completed"])
-def test_around_completion(fifo: Session, sound: Sound, order: str) -> None:
+def test_cancellation_racing_with_completion(fifo: Session, sound: Sound, order: str) -> None:
     job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
     claimed = fifo.claim("q")
     if order == "completed, then cancelled":

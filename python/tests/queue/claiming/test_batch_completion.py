@@ -44,7 +44,7 @@ def verdicts(db: Session, query: str, *args: object) -> list[str]:
     return [row[0] for row in db.conn.execute(query, args).fetchall()]
 
 
-def test_partial_success(jobs: list[int], db: Session, sound: Sound) -> None:
+def test_a_batch_can_succeed_in_part(jobs: list[int], db: Session, sound: Sound) -> None:
     claimed = db.claim("q", 5)
     token = claimed[jobs[0]]
     assert verdicts(db, COMPLETE, [jobs[1]], token) == ["ok"]
@@ -79,7 +79,9 @@ def test_duplicate_ids_in_one_call(jobs: list[int], db: Session, sound: Sound) -
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_mixed_owners(jobs: list[int], db: Session, sound: Sound, call: str) -> None:
+def test_a_batch_with_jobs_of_several_owners(
+    jobs: list[int], db: Session, sound: Sound, call: str
+) -> None:
     mine, theirs = db.claim("q", 5), db.claim("q", 3)
     before = db.rows(
         "select lo, hi, lease_token, lease_until from pgbaton.span where lease_token = %s",

@@ -69,6 +69,7 @@ def test_an_import_that_commits_between_two_open_ones(db, open_session, sound):
     sound()
 
 
+@pytest.mark.slow
 def test_keys_whose_next_job_is_being_cancelled(db, open_session, sound):
     db.rows("select pgbaton.create_fifo_queue('q')")
     keys = [f"k {n}" for n in range(1001)]

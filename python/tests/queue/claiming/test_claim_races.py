@@ -51,7 +51,7 @@ def test_claims_that_are_left_open_get_different_jobs(
     sound()
 
 
-def test_four_workers_side_by_side_all_get_work(
+def test_four_concurrent_workers_all_get_work(
     jobs: list[int], open_session: Open, sound: Sound
 ) -> None:
     workers = [open_session() for _ in range(4)]
@@ -122,6 +122,7 @@ sys.stdin.read()
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("transaction", ["open", "committed"])
 @pytest.mark.parametrize("killed", ["client", "backend"])
 def test_a_worker_killed_after_its_claim(

@@ -34,7 +34,7 @@ def start(session: Session, jobs: dict[int, int], size: int = 10, queue: str = "
     )
 
 
-def test_two_workers_work_off_a_queue(db: Session, open_session: Open, sound: Sound) -> None:
+def test_two_workers_drain_a_queue(db: Session, open_session: Open, sound: Sound) -> None:
     """In turns, each with its transaction open while the other one calls."""
     db.rows("select pgbaton.create_queue('q')")
     jobs = db.enqueue_batch("q", 100)
@@ -55,7 +55,7 @@ def test_two_workers_work_off_a_queue(db: Session, open_session: Open, sound: So
     assert sorted(ran) == jobs
 
 
-def test_the_next_of_a_key_is_for_who_ended_the_last_until_it_commits(
+def test_the_next_job_of_a_key_is_reserved_until_the_completion_commits(
     db: Session, open_session: Open, sound: Sound
 ) -> None:
     """Nobody else sees the key pass on before, and nobody waits for it."""
@@ -134,7 +134,7 @@ def test_a_producer_that_is_open_is_not_waited_for(
 
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
 @pytest.mark.parametrize("change", ["pause the queue", "pause the key", "complete it"])
-def test_an_older_snapshot_is_done_right_or_refused_as_a_whole(
+def test_an_older_snapshot_succeeds_or_fails_as_a_whole(
     db: Session, open_session: Open, sound: Sound, isolation: str, change: str
 ) -> None:
     """A 40001 of the claim is not caught: the completion goes with it."""
@@ -163,9 +163,10 @@ def test_an_older_snapshot_is_done_right_or_refused_as_a_whole(
     assert second
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [1, 10, 100])
 @pytest.mark.parametrize("policy", ["standard", "fifo"])
-def test_one_call_reads_no_more_than_the_two(
+def test_the_combined_call_reads_no_more_than_separate_calls(
     db: Session, clock: Clock, policy: str, size: int
 ) -> None:
     """Blocks and rows, in one of three pairs of batches: others may have a plan made anew."""
@@ -201,9 +202,7 @@ def test_one_call_reads_no_more_than_the_two(
     )
 
 
-def test_a_worker_that_makes_no_other_call_leaves_the_notes_of_claims(
-    db: Session, clock: Clock
-) -> None:
+def test_the_combined_call_still_records_watermarks(db: Session, clock: Clock) -> None:
     """They need a transaction that has not written yet, and its completions come first."""
     db.rows("select pgbaton.create_queue('q')")
     db.enqueue_batch("q", 100)

@@ -39,7 +39,7 @@ def last_number(db: Session) -> int:
     return db.one("select pg_sequence_last_value('pgbaton.baton_release_id_seq')")
 
 
-def test_when_all_is_settled_nothing_is_read(db: Session, clock: Clock) -> None:
+def test_settled_releases_are_not_read_again(db: Session, clock: Clock) -> None:
     """Else the tests below would test nothing."""
     leave_the_front(db)
     assert unsettled_from(db) is not None
@@ -51,7 +51,7 @@ def test_when_all_is_settled_nothing_is_read(db: Session, clock: Clock) -> None:
 
 
 @pytest.mark.parametrize("end", ["commit", "rollback"])
-def test_it_waits_for_who_drew_a_number(
+def test_the_floor_waits_for_an_uncommitted_release(
     db: Session, open_session: Open, clock: Clock, sound: Sound, end: str
 ) -> None:
     jobs = db.enqueue_batch("q", 3)
@@ -68,7 +68,7 @@ def test_it_waits_for_who_drew_a_number(
     sound()
 
 
-def test_who_deleted_a_row_may_take_that_back(
+def test_the_floor_survives_a_rolled_back_deletion(
     db: Session, open_session: Open, clock: Clock, sound: Sound
 ) -> None:
     jobs = leave_the_front(db)
@@ -88,7 +88,7 @@ def test_who_deleted_a_row_may_take_that_back(
 
 
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
-def test_an_older_snapshot_goes_by_what_it_sees(
+def test_the_floor_under_an_older_snapshot(
     db: Session, open_session: Open, clock: Clock, isolation: str
 ) -> None:
     leave_the_front(db)

@@ -7,6 +7,9 @@ from collections.abc import Callable
 import pytest
 from sessions import Session
 
+pytestmark = pytest.mark.slow
+
+
 JOBS = 20
 OURS = 7  # the job of the waiting call, somewhere in the middle of its span
 

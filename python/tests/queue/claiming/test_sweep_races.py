@@ -5,6 +5,9 @@ Only claims run here, so the full sweep of run_maintenance never comes to the re
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
+
 LEVELS = ["read committed", "repeatable read", "serializable"]
 
 

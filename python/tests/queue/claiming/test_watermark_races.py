@@ -9,6 +9,9 @@ from cost import counted
 from invariants import UNREACHABLE
 from sessions import Clock, Session
 
+pytestmark = pytest.mark.slow
+
+
 Open = Callable[[], Session]
 Sound = Callable[[], None]
 
@@ -47,14 +50,14 @@ def sweep(db: Session, clock: Clock) -> dict[str, int]:
     return db.one("select pgbaton.run_maintenance()")
 
 
-def test_it_follows_the_work(db: Session, clock: Clock) -> None:
+def test_the_watermark_advances_with_the_work(db: Session, clock: Clock) -> None:
     """Else the tests below would test nothing."""
     work_off(db, clock)
     assert watermark(db) > 64 * 600
 
 
 @pytest.mark.parametrize("producer_end", ["commit", "rollback"])
-def test_it_waits_for_a_producer_that_drew_its_position(
+def test_the_watermark_waits_for_an_uncommitted_position(
     db: Session, open_session: Open, clock: Clock, sound: Sound, producer_end: str
 ) -> None:
     producer = open_session()
@@ -70,7 +73,7 @@ def test_it_waits_for_a_producer_that_drew_its_position(
 
 
 @pytest.mark.parametrize("producer_end", ["commit", "rollback"])
-def test_a_job_that_a_very_long_transaction_commits_behind_it_is_found_by_the_next_sweep(
+def test_a_sweep_finds_a_job_committed_behind_the_watermark(
     db: Session, open_session: Open, clock: Clock, sound: Sound, producer_end: str
 ) -> None:
     producer = open_session()
@@ -87,7 +90,7 @@ def test_a_job_that_a_very_long_transaction_commits_behind_it_is_found_by_the_ne
     sound()
 
 
-def test_it_follows_in_spite_of_an_unrelated_long_transaction(
+def test_the_watermark_advances_despite_an_unrelated_long_transaction(
     db: Session, open_session: Open, clock: Clock, sound: Sound
 ) -> None:
     stranger = open_session()
@@ -100,7 +103,7 @@ def test_it_follows_in_spite_of_an_unrelated_long_transaction(
 
 
 @pytest.mark.parametrize("isolation", ["read committed", "repeatable read"])
-def test_a_claim_that_moves_it_and_stays_open_hides_no_job_from_the_sweep(
+def test_an_uncommitted_watermark_hides_no_job_from_the_sweep(
     db: Session, open_session: Open, clock: Clock, sound: Sound, isolation: str
 ) -> None:
     """The sweep cannot see a watermark that is not committed yet: it must look again later."""
@@ -129,7 +132,7 @@ def test_a_claim_that_moves_it_and_stays_open_hides_no_job_from_the_sweep(
     "way_back",
     ["release", "recovery", "worker given up", "rolled-back claim", "rolled-back delete"],
 )
-def test_a_job_that_comes_back_behind_it_is_found_at_once(
+def test_a_job_released_behind_the_watermark_is_found_at_once(
     db: Session, open_session: Open, clock: Clock, sound: Sound, way_back: str
 ) -> None:
     job = db.enqueue("q")
@@ -160,7 +163,7 @@ def test_a_job_that_comes_back_behind_it_is_found_at_once(
     sound()
 
 
-def test_a_release_is_not_lost_to_a_claim_that_tidies_up_behind_it(
+def test_a_release_survives_a_concurrent_cleanup(
     db: Session, open_session: Open, clock: Clock, sound: Sound
 ) -> None:
     """The rewind of a release commits between the claim's look for work and its tidying."""
@@ -190,7 +193,7 @@ def test_a_release_is_not_lost_to_a_claim_that_tidies_up_behind_it(
 
 
 @pytest.mark.parametrize("way_back", ["release", "worker given up"])
-def test_jobs_that_came_back_behind_it_may_be_claimed_bit_by_bit(
+def test_jobs_behind_the_watermark_can_be_claimed_in_parts(
     db: Session, clock: Clock, sound: Sound, way_back: str
 ) -> None:
     jobs = db.enqueue_batch("q", 6)
@@ -210,7 +213,7 @@ def test_jobs_that_came_back_behind_it_may_be_claimed_bit_by_bit(
     sound()
 
 
-def test_one_that_an_older_transaction_moved_hides_no_job_from_the_sweep(
+def test_a_watermark_from_an_older_transaction_hides_no_job(
     db: Session, open_session: Open, clock: Clock, sound: Sound
 ) -> None:
     """The transaction that moves it began before the one that it passes by."""
@@ -237,9 +240,7 @@ def test_one_that_an_older_transaction_moved_hides_no_job_from_the_sweep(
     sound()
 
 
-def test_a_clock_that_is_set_back_hides_nothing_that_is_due(
-    db: Session, clock: Clock, sound: Sound
-) -> None:
+def test_a_clock_set_back_hides_no_due_job(db: Session, clock: Clock, sound: Sound) -> None:
     db.rows("select pgbaton.create_queue('other')")
     clock.advance("1 day")
     for _ in range(3):
@@ -257,7 +258,7 @@ def test_a_clock_that_is_set_back_hides_nothing_that_is_due(
     sound()
 
 
-def test_times_that_an_older_transaction_notes_hide_nothing_that_is_due(
+def test_time_watermarks_from_an_older_transaction_hide_no_due_job(
     db: Session, open_session: Open, clock: Clock, sound: Sound
 ) -> None:
     """What it notes is later than its transaction id: another one may have come in between."""
@@ -281,7 +282,7 @@ def test_times_that_an_older_transaction_notes_hide_nothing_that_is_due(
 
 @pytest.mark.parametrize("gone", [[3], [1], [0, 3], [1, 2]])
 @pytest.mark.parametrize("how", ["cancel", "reschedule", "change the priority of"])
-def test_what_is_left_of_a_span_is_found_at_once(
+def test_the_rest_of_a_span_is_found_at_once(
     db: Session, clock: Clock, sound: Sound, how: str, gone: list[int]
 ) -> None:
     """The watermark stands at a span, which has the position of its last job, and jobs leave it."""

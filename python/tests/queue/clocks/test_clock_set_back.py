@@ -80,7 +80,7 @@ ONLY_SHOWN = {
 }
 
 
-def test_each_time_of_the_schema_is_thought_about(db: Session) -> None:
+def test_every_timestamp_column_is_accounted_for(db: Session) -> None:
     columns = db.rows("""
         select c.relname::text, a.attname::text
         from pg_class as c inner join pg_attribute as a on a.attrelid = c.oid
@@ -116,7 +116,7 @@ def set_right(db: Session, clock: Clock, by: str = "run_maintenance()") -> None:
 
 @pytest.mark.parametrize("by", ["run_maintenance()", "wait_for_jobs('x')"])
 @pytest.mark.parametrize("queue", ["q", "mail"])
-def test_the_lease_of_a_worker_that_is_gone(
+def test_the_lease_of_a_dead_worker(
     ahead: Session, clock: Clock, sound: Sound, queue: str, by: str
 ) -> None:
     job = ahead.enqueue(queue, "k")
@@ -129,7 +129,7 @@ def test_the_lease_of_a_worker_that_is_gone(
     sound()
 
 
-def test_the_lease_of_a_worker_that_lives(ahead: Session, clock: Clock, sound: Sound) -> None:
+def test_the_lease_of_a_live_worker(ahead: Session, clock: Clock, sound: Sound) -> None:
     """It is not taken away, and ends a lease later unless it is extended."""
     job = ahead.enqueue("q", "k")
     clock.advance("3 days")
@@ -145,7 +145,7 @@ def test_the_lease_of_a_worker_that_lives(ahead: Session, clock: Clock, sound: S
 
 
 @pytest.mark.parametrize("lease", ["1 minute", "30 days"])
-def test_a_lease_that_was_extended_by_it(ahead: Session, clock: Clock, lease: str) -> None:
+def test_a_lease_extended_under_the_wrong_clock(ahead: Session, clock: Clock, lease: str) -> None:
     """Claimed before. What is left of a longer one of before is cut by as much at most."""
     job = ahead.enqueue("q", "k")
     claimed = ahead.claim("q", lease="30 days" if lease == "30 days" else "1 hour")
@@ -166,7 +166,7 @@ def test_a_lease_that_was_extended_by_it(ahead: Session, clock: Clock, lease: st
     assert left == ahead.one("select lease_until - pgbaton._now() from pgbaton.span")
 
 
-def test_a_retry_waits_as_long_as_it_was_to_wait(ahead: Session, clock: Clock) -> None:
+def test_a_retry_keeps_its_delay(ahead: Session, clock: Clock) -> None:
     given = ahead.enqueue("mail", run_at=ahead.one("select pgbaton._now() + interval '1 hour'"))
     job = ahead.enqueue("mail")
     clock.advance("3 days")
@@ -182,7 +182,7 @@ def test_a_retry_waits_as_long_as_it_was_to_wait(ahead: Session, clock: Clock) -
     assert job in ahead.claim("mail", lease="1 year")
 
 
-def test_schedules_sleepers_and_counts_go_on(ahead: Session, clock: Clock) -> None:
+def test_schedules_idle_workers_and_counts_continue(ahead: Session, clock: Clock) -> None:
     clock.advance("3 days")
     assert ahead.one("select pgbaton.run_maintenance()")["scheduled"] == 1
     ahead.rows("select pgbaton.wait_for_jobs('s', job_types => array['other'])")
@@ -202,7 +202,7 @@ def test_schedules_sleepers_and_counts_go_on(ahead: Session, clock: Clock) -> No
     assert idle_workers(ahead.conn) == 0
 
 
-def test_minutes_that_come_twice_run_once(ahead: Session, clock: Clock) -> None:
+def test_repeated_minutes_run_once(ahead: Session, clock: Clock) -> None:
     """As with cron, a clock that is corrected by less than three hours repeats nothing."""
     clock.advance("10 minutes")
     assert ahead.one("select pgbaton.run_maintenance()")["scheduled"] == 1
@@ -210,7 +210,7 @@ def test_minutes_that_come_twice_run_once(ahead: Session, clock: Clock) -> None:
     assert ahead.one("select pgbaton.run_maintenance()")["scheduled"] == 0
 
 
-def test_a_clock_that_was_not_set_back_mends_nothing(ahead: Session, clock: Clock) -> None:
+def test_nothing_is_repaired_if_the_clock_is_right(ahead: Session, clock: Clock) -> None:
     job = ahead.enqueue("q", "k")
     claimed = ahead.claim("q", lease="30 days")
     clock.advance("3 days")

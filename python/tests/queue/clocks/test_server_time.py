@@ -53,7 +53,7 @@ def subtracts_an_instant(node: ast.AST) -> bool:
     )
 
 
-def test_no_call_is_made_by_the_wall_clock() -> None:
+def test_no_call_uses_the_clients_wall_clock() -> None:
     # Workers of all machines wake at the same second of the minute, to share one maintenance.
     may = {"timers.py", *LOOKS}
     found = found_in_package(asks_the_wall_clock)
@@ -89,7 +89,7 @@ def wrong_clock(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch)
             monkeypatch.setattr(module, "datetime", Wrong)
 
 
-def test_a_life_by_a_wrong_clock(db: Session, wrong_clock: None) -> None:
+def test_a_job_lifecycle_with_a_wrong_client_clock(db: Session, wrong_clock: None) -> None:
     before = db.one("select clock_timestamp()")
     client = Client(connection=db.conn)
     client.create_queue("q", lease="1 minute", max_attempts=5)
@@ -117,7 +117,7 @@ def test_a_life_by_a_wrong_clock(db: Session, wrong_clock: None) -> None:
     assert before <= worker.heartbeat_at <= after
 
 
-def test_an_instant_is_an_instant_in_any_zone(db: Session) -> None:
+def test_timestamps_mean_the_same_in_every_zone(db: Session) -> None:
     """A datetime with a zone says when, whatever the zones of client and session."""
     client = Client(connection=db.conn)
     client.create_queue("q")

@@ -1,4 +1,4 @@
-"""Rows P01 to P15, jobs that replace others or are moved."""
+"""Replacing, debouncing, rescheduling and reprioritising jobs."""
 
 from __future__ import annotations
 
@@ -75,12 +75,12 @@ def resolution(db: Session, job: int) -> tuple[str, str | None, int | None]:
     )[0]
 
 
-# P01: replace meets a claim ------------------------------------------------------------------
+# Replace meets a claim
 
 
 @pytest.mark.parametrize("claim_end", ["commit", "rollback"])
 @pytest.mark.parametrize("policy", POLICIES)
-def test_p01_replace_waits_for_an_open_claim(
+def test_replace_waits_for_an_open_claim(
     db: Session, open_session: Open, sound: Sound, policy: str, claim_end: str
 ) -> None:
     create(db, policy)
@@ -110,7 +110,7 @@ def test_p01_replace_waits_for_an_open_claim(
 
 @pytest.mark.parametrize("replace_end", ["commit", "rollback"])
 @pytest.mark.parametrize("policy", POLICIES)
-def test_p01_a_claim_passes_by_an_open_replace(
+def test_a_claim_skips_an_uncommitted_replacement(
     db: Session, open_session: Open, sound: Sound, policy: str, replace_end: str
 ) -> None:
     create(db, policy)
@@ -127,7 +127,7 @@ def test_p01_a_claim_passes_by_an_open_replace(
 
 
 @pytest.mark.parametrize("policy", POLICIES)
-def test_p01_replace_and_claim_side_by_side(
+def test_concurrent_replacements_and_claims(
     db: Session, open_session: Open, sound: Sound, policy: str
 ) -> None:
     """Every replace has an answer, and the last payload runs, whoever was first."""
@@ -166,7 +166,7 @@ def test_p01_replace_and_claim_side_by_side(
 
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
 @pytest.mark.parametrize("policy", POLICIES)
-def test_p01_an_older_snapshot_is_told_so(
+def test_replacing_under_an_older_snapshot_is_40001(
     db: Session, open_session: Open, sound: Sound, policy: str, isolation: str
 ) -> None:
     create(db, policy)
@@ -182,11 +182,13 @@ def test_p01_an_older_snapshot_is_told_so(
     sound()
 
 
-# P02, P03: the earlier job runs --------------------------------------------------------------
+# The earlier job runs
 
 
 @pytest.mark.parametrize("policy", ["standard", "fifo", "singleton", "short", "stately"])
-def test_p02_one_runs_and_one_waits(db: Session, sound: Sound, policy: str) -> None:
+def test_replacing_a_running_job_leaves_one_running_and_one_waiting(
+    db: Session, sound: Sound, policy: str
+) -> None:
     create(db, policy)
     first, _ = put(db, "0", policy)
     claimed = db.claim("q")
@@ -199,7 +201,7 @@ def test_p02_one_runs_and_one_waits(db: Session, sound: Sound, policy: str) -> N
     sound()
 
 
-def test_p03_the_answer_says_which_it_was(db: Session, sound: Sound) -> None:
+def test_the_result_says_whether_the_job_was_replaced(db: Session, sound: Sound) -> None:
     create(db)
     assert put(db, "1")[1] == "enqueued"
     assert put(db, "2")[1] == "replaced"
@@ -221,10 +223,10 @@ def test_p03_the_answer_says_which_it_was(db: Session, sound: Sound) -> None:
     sound()
 
 
-# P04, P05: debounce --------------------------------------------------------------------------
+# Debounce
 
 
-def test_p04_one_run_after_the_last_of_a_burst(db: Session, clock: Clock, sound: Sound) -> None:
+def test_debounce_runs_once_after_a_burst(db: Session, clock: Clock, sound: Sound) -> None:
     create(db)
     outcomes = []
     for n in range(6):
@@ -242,7 +244,7 @@ def test_p04_one_run_after_the_last_of_a_burst(db: Session, clock: Clock, sound:
 
 @pytest.mark.parametrize("policy", POLICIES)
 @pytest.mark.parametrize("max_wait", [None, "10 s"])
-def test_p05_a_steady_stream(
+def test_max_wait_bounds_the_debounce_of_a_steady_stream(
     db: Session, clock: Clock, sound: Sound, policy: str, max_wait: str | None
 ) -> None:
     """Without a bound it runs when they stop, with one so long after the first at most."""
@@ -259,7 +261,7 @@ def test_p05_a_steady_stream(
     sound()
 
 
-def test_p05_a_bound_that_would_put_nothing_off_is_refused(db: Session) -> None:
+def test_max_wait_must_exceed_debounce(db: Session) -> None:
     create(db)
     for max_wait in ("5 s", "4 s", "0 s", "-1 s"):
         call: LiteralString = (
@@ -272,10 +274,10 @@ def test_p05_a_bound_that_would_put_nothing_off_is_refused(db: Session) -> None:
     assert stored_jobs(db.conn) == []
 
 
-# P06 to P09: to whom an id belongs -----------------------------------------------------------
+# To whom an id belongs
 
 
-def test_p06_an_id_belongs_to_the_last_job(db: Session, sound: Sound) -> None:
+def test_a_dedup_id_belongs_to_its_latest_job(db: Session, sound: Sound) -> None:
     create(db, max_attempts="1")
     first, _ = put(db, "1")
     assert fail(db, db.claim("q")) == "failed"
@@ -289,9 +291,7 @@ def test_p06_an_id_belongs_to_the_last_job(db: Session, sound: Sound) -> None:
     sound()
 
 
-def test_p07_each_that_is_superseded_ends_in_one_state(
-    db: Session, clock: Clock, sound: Sound
-) -> None:
+def test_every_superseded_job_ends_as_replaced(db: Session, clock: Clock, sound: Sound) -> None:
     """A bound is one of time: there is none of the number of jobs that may be replaced."""
     create(db)
     jobs = [put(db, str(n), debounce="1 min")[0] for n in range(5)]
@@ -304,7 +304,7 @@ def test_p07_each_that_is_superseded_ends_in_one_state(
     sound()
 
 
-def test_p08_what_counts_as_an_earlier_job(db: Session, sound: Sound) -> None:
+def test_how_long_a_dedup_id_counts_in_each_mode(db: Session, sound: Sound) -> None:
     """Error and skip know an id for the retention; replace looks at jobs that have not ended."""
     create(db)
     put(db, "1")
@@ -321,7 +321,7 @@ def test_p08_what_counts_as_an_earlier_job(db: Session, sound: Sound) -> None:
 
 @pytest.mark.parametrize("how", ["fails", "loses its lease", "is released"])
 @pytest.mark.parametrize("policy", ["standard", "fifo", "singleton", "short", "stately"])
-def test_p09_a_retry_meets_the_waiting_twin(
+def test_a_retry_and_a_waiting_job_with_the_same_id_are_both_kept(
     db: Session, clock: Clock, sound: Sound, policy: str, how: str
 ) -> None:
     create(db, policy, lease="1 min")
@@ -343,13 +343,13 @@ def test_p09_a_retry_meets_the_waiting_twin(
     sound()
 
 
-# P10: an open enqueue of the same id ----------------------------------------------------------
+# An open enqueue of the same id
 
 
 @pytest.mark.parametrize("first_end", ["commit", "rollback"])
 @pytest.mark.parametrize("is_known", [False, True], ids=["new", "known"])
 @pytest.mark.parametrize("policy", POLICIES)
-def test_p10_two_of_one_id_side_by_side(
+def test_concurrent_enqueues_of_one_dedup_id_leave_a_job(
     db: Session, open_session: Open, sound: Sound, policy: str, is_known: bool, first_end: str
 ) -> None:
     create(db, policy)
@@ -369,10 +369,10 @@ def test_p10_two_of_one_id_side_by_side(
     sound()
 
 
-# P11: what is replaced ------------------------------------------------------------------------
+# What is replaced
 
 
-def test_p11_all_is_as_the_new_call_says(db: Session, sound: Sound) -> None:
+def test_a_replacement_takes_the_options_of_the_new_call(db: Session, sound: Sound) -> None:
     """Its type too; the earlier job can be read as it was. The same id elsewhere is another."""
     create(db)
     db.rows("select pgbaton.create_queue('other')")
@@ -389,10 +389,12 @@ def test_p11_all_is_as_the_new_call_says(db: Session, sound: Sound) -> None:
     sound()
 
 
-# P12, P13: moved jobs -------------------------------------------------------------------------
+# Moved jobs
 
 
-def test_p12_after_each_move_the_order_is_the_documented_one(db: Session, sound: Sound) -> None:
+def test_rescheduling_and_priority_changes_keep_the_documented_order(
+    db: Session, sound: Sound
+) -> None:
     create(db, retry_delay="0 s", retry_backoff="false")
     low, middle, high = (db.enqueue("q", priority=priority) for priority in (1, 2, 3))
     later = db.enqueue("q", priority=2, delay="1 hour")
@@ -406,7 +408,7 @@ def test_p12_after_each_move_the_order_is_the_documented_one(db: Session, sound:
     sound()
 
 
-def test_p12_a_job_that_replaces_has_the_place_of_the_first(db: Session, sound: Sound) -> None:
+def test_a_replacement_keeps_the_original_position(db: Session, sound: Sound) -> None:
     create(db)
     put(db, "1")
     between = db.enqueue("q")
@@ -424,7 +426,7 @@ def test_p12_a_job_that_replaces_has_the_place_of_the_first(db: Session, sound: 
     ["pgbaton.reschedule_job('q', %s, now() + '1 hour')", "pgbaton.change_priority('q', %s, 7)"],
 )
 @pytest.mark.parametrize("claim_end", ["commit", "rollback"])
-def test_p13_a_move_meets_a_claim(
+def test_a_job_is_moved_before_its_claim_or_not_at_all(
     db: Session, open_session: Open, sound: Sound, move: LiteralString, claim_end: str
 ) -> None:
     create(db)
@@ -454,7 +456,7 @@ ROW: LiteralString = "select s.*, s.ctid from pgbaton.span as s where s.state = 
 @pytest.mark.parametrize("action", BULK)
 @pytest.mark.parametrize("policy", ["standard", "fifo", "singleton"])
 @pytest.mark.parametrize("claim_end", ["commit", "rollback"])
-def test_p13_a_move_of_all_that_match_meets_a_claim(
+def test_a_bulk_move_skips_a_job_that_is_being_claimed(
     db: Session, open_session: Open, sound: Sound, action: str, policy: str, claim_end: str
 ) -> None:
     """What was claimed before is passed over, and its row stays as it is, to the last bit."""
@@ -483,7 +485,7 @@ def test_p13_a_move_of_all_that_match_meets_a_claim(
 @pytest.mark.parametrize("action", BULK)
 @pytest.mark.parametrize("policy", ["standard", "fifo", "singleton"])
 @pytest.mark.parametrize("move_end", ["commit", "rollback"])
-def test_p13_a_claim_passes_by_an_open_move(
+def test_a_claim_skips_an_uncommitted_move(
     db: Session, open_session: Open, sound: Sound, action: str, policy: str, move_end: str
 ) -> None:
     create(db, policy)
@@ -508,7 +510,7 @@ MOVES: list[LiteralString] = [
 
 
 @pytest.mark.parametrize("policy", ["standard", "fifo", "singleton"])
-def test_p13_jobs_are_moved_again_and_again_while_they_run(
+def test_jobs_are_moved_again_and_again_while_they_run(
     db: Session, open_session: Open, sound: Sound, policy: str
 ) -> None:
     """Each runs once, and those of a key in their order, whatever is moved meanwhile."""
@@ -544,8 +546,8 @@ def test_p13_jobs_are_moved_again_and_again_while_they_run(
     sound()
 
 
-def test_p13_a_running_job_is_never_replaced(db: Session, open_session: Open, sound: Sound) -> None:
-    """Its row stays as it is, to the last bit; see P01 for the races."""
+def test_a_running_job_is_never_replaced(db: Session, open_session: Open, sound: Sound) -> None:
+    """Its row does not change at all."""
     create(db)
     put(db, "1")
     claimed = db.claim("q")
@@ -558,10 +560,10 @@ def test_p13_a_running_job_is_never_replaced(db: Session, open_session: Open, so
     sound()
 
 
-# P14, P15: many of one id ---------------------------------------------------------------------
+# Many of one id
 
 
-def test_p14_sequences_are_wide_and_drawn_once_a_job(db: Session, sound: Sound) -> None:
+def test_a_replacement_uses_an_id_but_no_position(db: Session, sound: Sound) -> None:
     assert db.rows(
         "select c.relname from pg_sequence as s inner join pg_class as c on c.oid = s.seqrelid"
         " where c.relnamespace = 'pgbaton'::regnamespace and s.seqtypid <> 'bigint'::regtype"
@@ -583,7 +585,7 @@ def test_p14_sequences_are_wide_and_drawn_once_a_job(db: Session, sound: Sound) 
 
 @pytest.mark.parametrize("policy", ["standard", "fifo", "short", "exclusive"])
 @pytest.mark.sample(1)
-def test_p15_fifty_sessions_and_one_key(
+def test_fifty_concurrent_replacements_leave_one_job(
     db: Session, open_session: Open, sound: Sound, policy: str
 ) -> None:
     create(db, policy)

@@ -59,7 +59,7 @@ def payloads(db: Session, key: str) -> list[str]:
 
 
 @pytest.mark.parametrize("isolation", ISOLATIONS)
-def test_keys_in_no_order_go_one_transaction_after_the_other(
+def test_writers_with_unsorted_keys_take_turns(
     db: Session, open_session: Callable[[], Session], isolation: str
 ) -> None:
     one, two = open_session(), open_session()
@@ -77,7 +77,9 @@ def test_keys_in_no_order_go_one_transaction_after_the_other(
     assert payloads(db, LOW) == payloads(db, HIGH) == ["a", "b"]
 
 
-def test_parts_of_stripes_go_side_by_side(db: Session, open_session: Callable[[], Session]) -> None:
+def test_writers_of_different_stripes_run_concurrently(
+    db: Session, open_session: Callable[[], Session]
+) -> None:
     one, two = open_session(), open_session()
     for each, number, keys in ((one, 0, FIRST), (two, PARTS - 1, LAST)):
         each.rows("begin")
@@ -89,7 +91,7 @@ def test_parts_of_stripes_go_side_by_side(db: Session, open_session: Callable[[]
     assert [len(payloads(db, key)) for key in (FIRST[0], LAST[1], FIRST[-1])] == [1, 1, 1]
 
 
-def test_the_same_part_of_two_runs_waits_for_the_first_stripe_that_both_have(
+def test_two_runs_wait_at_their_first_shared_stripe(
     db: Session, open_session: Callable[[], Session]
 ) -> None:
     one, two = open_session(), open_session()
@@ -108,7 +110,7 @@ def test_the_same_part_of_two_runs_waits_for_the_first_stripe_that_both_have(
 
 
 @pytest.mark.parametrize("strange", ["a lower stripe", "a stripe of another part", "no part"])
-def test_who_leaves_the_order_waits_until_nobody_else_is_there(
+def test_a_writer_that_leaves_stripe_order_waits_for_all_others(
     db: Session, open_session: Callable[[], Session], strange: str
 ) -> None:
     one, two = open_session(), open_session()
@@ -145,7 +147,7 @@ def test_a_standard_queue_and_another_queue_are_not_held_up(
     assert len(payloads(db, HIGH)) == 4
 
 
-def test_a_savepoint_that_is_rolled_back_takes_its_claim_along(
+def test_a_savepoint_rollback_forgets_its_stripes(
     db: Session, open_session: Callable[[], Session]
 ) -> None:
     """What a transaction remembers of its stripes is of the statements that count."""

@@ -134,7 +134,7 @@ def test_lanes_of_the_same_labels_count_as_one(
     sound()
 
 
-def test_ids_of_producers_side_by_side_make_spans_of_their_own(
+def test_concurrent_producers_get_separate_spans(
     db: Session, open_session: Open, sound: Sound
 ) -> None:
     """Ids of one session are neighbours, whatever others enqueue between them."""
@@ -180,7 +180,7 @@ def test_an_older_snapshot_that_missed_a_queued_job_is_40001(
     assert len(db.claim("q")) == 1
 
 
-def test_two_begin_the_same_run_anew(open_session: Open, db: Session) -> None:
+def test_two_sessions_restart_the_same_run(open_session: Open, db: Session) -> None:
     """The second one finds that the run is what it wants once the first one has committed."""
     db.rows("select pgbaton.spark_begin('r', 1)")
     first, second = open_session(), open_session()

@@ -34,7 +34,7 @@ def parts(db: Session) -> list[int]:
 
 # The view enqueue_inbox ---------------------------------------------------------------------------
 @pytest.mark.parametrize("first_end", ["commit", "rollback"])
-def test_second_attempt_at_a_partition_waits_for_what_becomes_of_the_first(
+def test_a_second_attempt_at_a_partition_waits_for_the_first(
     db: Session, open_session: Open, sound: Sound, first_end: str
 ) -> None:
     first, second = open_session(), open_session()
@@ -67,7 +67,7 @@ def test_partitions_of_a_run_that_was_begun_do_not_wait_for_each_other(
 
 
 @pytest.mark.parametrize("first_end", ["commit", "rollback"])
-def test_partition_of_another_cut_waits_and_is_refused_only_if_the_first_commits(
+def test_a_different_partitioning_is_refused_only_if_the_first_commits(
     db: Session, open_session: Open, sound: Sound, first_end: str
 ) -> None:
     first, second = open_session(), open_session()
@@ -81,7 +81,7 @@ def test_partition_of_another_cut_waits_and_is_refused_only_if_the_first_commits
 
 
 @pytest.mark.parametrize("zombie_end", ["commit", "rollback"])
-def test_a_run_is_begun_anew_only_if_the_last_zombie_of_it_rolled_back(
+def test_a_run_restarts_only_after_its_last_stale_task_rolled_back(
     db: Session, open_session: Open, sound: Sound, zombie_end: str
 ) -> None:
     zombie, again = open_session(), open_session()
@@ -127,7 +127,7 @@ def stage(session: Session, run_id: str, attempt: str, key: str = "k") -> None:
 
 
 @pytest.mark.parametrize("first_end", ["commit", "rollback"])
-def test_second_commit_of_a_run_waits_for_what_becomes_of_the_first(
+def test_a_second_commit_of_a_run_waits_for_the_first(
     db: Session, open_session: Open, sound: Sound, first_end: str
 ) -> None:
     first, second = open_session(), open_session()

@@ -50,7 +50,7 @@ def answer(db: Session, call: str, job: int, token: int | None) -> object:
 
 @pytest.mark.parametrize("policy", ["fifo", "standard"])
 @pytest.mark.parametrize("call", CALLS)
-def test_a_token_that_is_not_its_own(db: Session, clock: Clock, policy: str, call: str) -> None:
+def test_a_wrong_token_changes_nothing(db: Session, clock: Clock, policy: str, call: str) -> None:
     db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", policy)
     job, other = db.enqueue("q", "a"), db.enqueue("q", "b")
     old = db.claim("q", 1, "1 minute")

@@ -25,7 +25,7 @@ for job in conn.execute(
 
 
 @pytest.mark.parametrize("on_exhausted", ["block", "continue"])
-def test_a_handler_that_exits_each_time(
+def test_a_job_that_always_crashes_its_worker_runs_out_of_attempts(
     db: Session, races_dsn: str, clock: Clock, sound: Callable[[], None], on_exhausted: str
 ) -> None:
     db.rows(

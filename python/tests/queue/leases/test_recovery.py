@@ -31,7 +31,7 @@ with psycopg.connect(sys.argv[1], autocommit=True) as conn:
 """
 
 
-def test_kill_9_in_the_middle_of_a_job(
+def test_a_job_is_recovered_after_kill_9(
     fifo: Session, races_dsn: str, clock: Clock, sound: Sound
 ) -> None:
     job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
@@ -54,7 +54,7 @@ def test_kill_9_in_the_middle_of_a_job(
 
 
 @pytest.mark.parametrize("meanwhile", ["nothing", "recovered", "claimed"])
-def test_a_pause_of_three_leases_then_finish(
+def test_a_worker_that_paused_for_three_leases_cannot_finish_a_job_again(
     fifo: Session, clock: Clock, sound: Sound, meanwhile: str
 ) -> None:
     job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
@@ -91,7 +91,7 @@ END = {
 
 @pytest.mark.parametrize("end", END)
 @pytest.mark.parametrize("by", ["recover_stale_jobs()", "run_maintenance()"])
-def test_an_ended_lease_is_good_for_an_end_of_the_job_and_for_nothing_else(
+def test_an_expired_lease_permits_only_finishing_the_job(
     fifo: Session, clock: Clock, sound: Sound, by: str, end: str
 ) -> None:
     job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
@@ -109,7 +109,7 @@ def test_an_ended_lease_is_good_for_an_end_of_the_job_and_for_nothing_else(
 
 
 @pytest.mark.parametrize("by", ["mark_worker_unresponsive", "reset_running_jobs"])
-def test_what_somebody_took_from_a_worker_is_not_its_own_any_more(
+def test_a_worker_cannot_change_a_job_that_was_taken_from_it(
     fifo: Session, by: str, sound: Sound
 ) -> None:
     job = fifo.enqueue("q", "k")
@@ -123,7 +123,9 @@ def test_what_somebody_took_from_a_worker_is_not_its_own_any_more(
     sound()
 
 
-def test_a_late_end_and_a_claim_that_meet(fifo: Session, open_session: Open, clock: Clock) -> None:
+def test_the_first_of_a_late_completion_and_a_claim_wins(
+    fifo: Session, open_session: Open, clock: Clock
+) -> None:
     """Whoever comes first has it, whichever commits."""
     for end in ("commit", "rollback"):
         job = fifo.enqueue("q", end)
@@ -140,7 +142,7 @@ def test_a_late_end_and_a_claim_that_meet(fifo: Session, open_session: Open, clo
         assert waiting.one() == ("lease_lost" if end == "commit" else "ok")
 
 
-def test_restart_the_server() -> None:
+def test_jobs_survive_a_server_restart() -> None:
     """What was committed is there afterwards, what ran runs on, and what was open is undone."""
     with temporary_server() as server:
         install(server.dsn())
@@ -168,7 +170,7 @@ def test_restart_the_server() -> None:
 
 
 @pytest.mark.parametrize("policy", ["fifo", "singleton", "stately"])
-def test_recover_while_every_slot_is_taken(db: Session, clock: Clock, policy: str) -> None:
+def test_recovery_needs_no_free_slot(db: Session, clock: Clock, policy: str) -> None:
     """Every key has its one running job, all with dead workers: recovery needs no free slot."""
     db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", policy)
     keys = [f"key {n}" for n in range(20)]

@@ -40,10 +40,10 @@ def used(db: Session) -> int:
 
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("policy", POLICIES)
-def test_no_two_claims_use_one_place(
+def test_no_two_claims_use_one_slot(
     db: Session, open_session: Open, sound: Sound, policy: str, level: str
 ) -> None:
-    """L01, L02: neither sees what the other has started, and neither waits."""
+    """Neither sees what the other has started, and neither waits."""
     create(db, policy, "max_running => 3")
     fill(db, 10)
     sessions = [open_session() for _ in range(3)]
@@ -63,10 +63,10 @@ def test_no_two_claims_use_one_place(
 
 
 @pytest.mark.parametrize("level", LEVELS)
-def test_a_claim_under_an_older_snapshot_starts_none_too_many(
+def test_a_claim_under_an_older_snapshot_obeys_the_limit(
     db: Session, open_session: Open, level: str
 ) -> None:
-    """L01: it is done right or fails with 40001."""
+    """It is done right or fails with 40001."""
     create(db, "standard", "max_running => 1")
     fill(db, 3)
     old = open_session()
@@ -115,7 +115,7 @@ def slow_looks(db: Session, clock: Clock) -> None:
     ],
 )
 @pytest.mark.parametrize("look", range(1, LOOKS + 1))
-def test_a_claim_whose_time_is_older_than_the_start_of_another_one(
+def test_a_slow_claim_obeys_starts_made_after_it_read_the_clock(
     db: Session,
     open_session: Open,
     slow_looks: None,
@@ -139,7 +139,7 @@ def test_a_claim_whose_time_is_older_than_the_start_of_another_one(
 
 
 @pytest.mark.parametrize("policy", POLICIES)
-def test_a_claim_that_is_rolled_back_gives_its_places_back(
+def test_a_rolled_back_claim_frees_its_slots(
     db: Session, open_session: Open, sound: Sound, policy: str
 ) -> None:
     create(db, policy, "max_running => 2")
@@ -154,10 +154,10 @@ def test_a_claim_that_is_rolled_back_gives_its_places_back(
 
 
 @pytest.mark.parametrize("policy", POLICIES)
-def test_a_place_is_free_when_the_end_of_its_job_is_committed(
+def test_a_slot_is_free_once_the_completion_commits(
     db: Session, open_session: Open, sound: Sound, policy: str
 ) -> None:
-    """L09: looked at by each claim, nothing is handed over once."""
+    """Looked at by each claim, nothing is handed over once."""
     create(db, policy, "max_running => 1")
     fill(db, 3)
     held = db.claim("q", 1)
@@ -190,8 +190,8 @@ def test_a_claim_in_a_long_transaction_keeps_only_what_it_took(
     other.commit()
 
 
-def test_a_stale_token_frees_no_place(db: Session, clock: Clock, sound: Sound) -> None:
-    """L05, L07, L08: an ended lease gives its place back, once, without upkeep."""
+def test_a_stale_token_frees_no_slot(db: Session, clock: Clock, sound: Sound) -> None:
+    """An ended lease gives its place back, once, without upkeep."""
     clock.skip_midnight()
     create(db, "standard", "max_running => 1")
     fill(db, 3)
@@ -207,8 +207,8 @@ def test_a_stale_token_frees_no_place(db: Session, clock: Clock, sound: Sound) -
     sound()
 
 
-def test_a_lease_that_is_extended_keeps_its_place(db: Session, clock: Clock) -> None:
-    """L06: there is no other clock than that of the lease."""
+def test_an_extended_lease_keeps_its_slot(db: Session, clock: Clock) -> None:
+    """There is no other clock than that of the lease."""
     clock.skip_midnight()
     create(db, "standard", "max_running => 1")
     fill(db, 2)
@@ -228,10 +228,10 @@ def test_a_lease_that_is_extended_keeps_its_place(db: Session, clock: Clock) -> 
 
 @pytest.mark.parametrize("policy", POLICIES)
 @pytest.mark.parametrize("end", ["commit", "rollback"])
-def test_first_limits_count_what_is_being_claimed(
+def test_new_limits_count_open_claims(
     db: Session, open_session: Open, sound: Sound, policy: str, end: str
 ) -> None:
-    """L12: they wait for a claim that knows of none."""
+    """They wait for a claim that knows of none."""
     db.rows("select pgbaton.create_queue('q', %s::pgbaton.queue_policy)", policy)
     fill(db, 6)
     claiming = open_session()
@@ -296,7 +296,7 @@ def test_a_limit_that_is_lowered_waits_for_open_claims(db: Session, open_session
 
 
 def test_the_same_limits_again_change_nothing(db: Session) -> None:
-    """L23: also while all places are taken."""
+    """Also while all places are taken."""
     create(db, "standard", "max_running => 1, rate_count => 5, rate_interval => '1 hour'")
     fill(db, 3)
     assert len(db.claim("q")) == 1
@@ -310,8 +310,8 @@ def test_the_same_limits_again_change_nothing(db: Session) -> None:
 # Who waits for work
 
 
-def test_a_full_queue_hides_nobody(db: Session) -> None:
-    """L10, L14, L25, R04, R08: whatever stands in front, however many lanes it has."""
+def test_a_full_queue_hides_no_other_queue(db: Session) -> None:
+    """Whatever stands in front, however many lanes it has."""
     create(db, "standard", "max_running => 1")
     db.rows("select pgbaton.create_queue('other')")
     for n in range(50):
@@ -346,10 +346,10 @@ def woken(sleepers: list[Session]) -> int:
 
 @pytest.mark.parametrize("policy", POLICIES)
 @pytest.mark.parametrize("how", ["complete", "fail", "release", "fail for good"])
-def test_a_place_that_gets_free_wakes_a_worker(
+def test_a_freed_slot_wakes_a_worker(
     db: Session, open_session: Open, policy: str, how: str
 ) -> None:
-    """L09, L15: one more than there are places, not all of them."""
+    """One more than there are places, not all of them."""
     create(db, policy, "max_running => 1")
     fill(db, 3)
     held = db.claim("q", 1)
@@ -375,7 +375,7 @@ def test_a_place_that_gets_free_wakes_a_worker(
     [("q", None, 0), ("other", None, 2), ("q", ["none"], 2), ("not there", None, 2)],
     ids=["takes the place", "of another queue", "finds none", "fails"],
 )
-def test_who_claims_on_wakes_others_for_a_place_that_stays_free(
+def test_complete_and_claim_wakes_others_only_for_a_spare_slot(
     db: Session,
     open_session: Open,
     policy: str,
@@ -435,7 +435,7 @@ def test_a_full_queue_notices_a_lease_that_ends_within_a_tenth_of_a_second(
     assert len(db.claim("q", 1)) == 1
 
 
-def test_limits_that_are_raised_wake(db: Session, open_session: Open) -> None:
+def test_raising_a_limit_wakes_workers(db: Session, open_session: Open) -> None:
     create(db, "standard", "max_running => 1")
     fill(db, 3)
     db.claim("q", 1)
@@ -448,10 +448,10 @@ def test_limits_that_are_raised_wake(db: Session, open_session: Open) -> None:
     assert list(sleeper.conn.notifies(timeout=0)) != []
 
 
-def test_an_end_that_is_not_committed_keeps_who_lies_down_awake(
+def test_an_uncommitted_completion_shortens_a_workers_sleep(
     db: Session, open_session: Open
 ) -> None:
-    """L09: neither sees the other, so the worker looks again within 0.2 s until it is decided."""
+    """Neither sees the other, so the worker looks again within 0.2 s until it is decided."""
     create(db, "standard", "max_running => 1")
     fill(db, 3)
     held = db.claim("q", 1)
@@ -481,7 +481,7 @@ def most_in_a_window(starts: list[datetime], length: timedelta) -> int:
 def test_no_window_has_more_starts_than_the_rate(
     db: Session, clock: Clock, policy: str, count: int, seconds: int, burst: int
 ) -> None:
-    """R01, R06, R07: wherever it begins; retries are starts, and to wait is no attempt."""
+    """Wherever it begins; retries are starts, and to wait is no attempt."""
     clock.skip_midnight()
     dice = random.Random(f"{policy} {count} {seconds} {burst}")  # noqa: S311
     rate = f"rate_count => {count}, rate_interval => '{seconds} s', rate_burst => {burst}"
@@ -523,7 +523,7 @@ def test_a_rate_is_used_to_the_full(db: Session, clock: Clock) -> None:
 
 
 def test_two_claims_share_a_rate(db: Session, open_session: Open) -> None:
-    """L02, R09: the other one takes what is left, and locks no more than that."""
+    """The other one takes what is left, and locks no more than that."""
     create(db, "standard", "rate_count => 5, rate_interval => '1 hour'")
     jobs = fill(db, 50)
     other = open_session()
@@ -541,7 +541,7 @@ def test_two_claims_share_a_rate(db: Session, open_session: Open) -> None:
 
 @pytest.mark.parametrize("order", ["ab", "ba"])
 @pytest.mark.parametrize("again", [True, False])
-def test_two_ends_of_one_key_start_two(
+def test_two_completions_of_a_key_allow_two_starts(
     db: Session, open_session: Open, sound: Sound, order: str, again: bool
 ) -> None:
     create(db, "singleton", "key_limit => 2")
@@ -587,7 +587,7 @@ def releases(db: Session) -> int:
     return pending_releases(db.conn)
 
 
-def test_who_ends_beside_a_holder_leaves_nothing_behind(db: Session) -> None:
+def test_a_key_that_is_still_held_gets_no_release_row(db: Session) -> None:
     """A release row is for a key that nobody holds."""
     create(db, "singleton", "key_limit => 3")
     for _ in range(6):
@@ -633,7 +633,7 @@ def test_a_key_fills_and_has_room_again_in_two_open_transactions(
 
 
 @pytest.mark.parametrize("how", ["complete", "cancel", "lease end"])
-def test_a_job_that_comes_while_the_last_place_gets_free(
+def test_a_job_enqueued_while_the_last_slot_is_freed(
     db: Session, open_session: Open, clock: Clock, sound: Sound, how: str
 ) -> None:
     """A claim has found the key full, and another one that nobody waits: then a job comes, and
@@ -672,8 +672,8 @@ def test_a_job_that_comes_while_the_last_place_gets_free(
     sound()
 
 
-def test_a_full_key_in_front_hides_nobody(db: Session) -> None:
-    """L10, L20, L25, R04: one key has a thousand jobs, another one a single job."""
+def test_a_full_key_hides_no_other_key(db: Session) -> None:
+    """One key has a thousand jobs, another one a single job."""
     create(db, "singleton", "key_limit => 2")
     db.enqueue_batch("q", 1000, ["big"] * 1000)
     other = db.enqueue("q", "small")
@@ -684,7 +684,7 @@ def test_a_full_key_in_front_hides_nobody(db: Session) -> None:
 
 
 def test_keys_take_turns(db: Session) -> None:
-    """L19: A, B, C, A, B, C, …, out of one call that enqueued them one key after the other."""
+    """A, B, C, A, B, C, …, out of one call that enqueued them one key after the other."""
     create(db, "singleton", "key_limit => 5")
     jobs = db.enqueue_batch("q", 15, [key for key in "abc" for _ in range(5)])
     taken = [job for _ in range(15) for job in db.claim("q", 1)]
@@ -705,10 +705,10 @@ def test_keys_take_turns(db: Session) -> None:
         ("singleton", "max_running => 3, key_limit => 3, rate_count => 5, rate_interval => '1 s'"),
     ],
 )
-def test_crossed_claims_and_ends(
+def test_random_claims_and_completions_obey_the_limits(
     db: Session, open_session: Open, clock: Clock, sound: Sound, policy: str, limits: str, seed: int
 ) -> None:
-    """L11, L17, L18: four sessions with open transactions, nobody waits; at rest all is free."""
+    """Four sessions with open transactions, nobody waits; at rest all is free."""
     clock.skip_midnight()
     dice = random.Random(f"{policy} {limits} {seed}")  # noqa: S311
     create(db, policy, limits)  # type: ignore[arg-type]
@@ -805,7 +805,7 @@ def info(db: Session, job: int) -> tuple[str, int, datetime | None]:
 
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("policy", KEYED)
-def test_two_claims_beside_the_rate_of_a_key(
+def test_concurrent_claims_obey_a_key_rate(
     db: Session, open_session: Open, sound: Sound, policy: str, level: str
 ) -> None:
     """Neither waits, whether the other one starts a job of a key or puts it off."""
@@ -874,7 +874,7 @@ def test_a_claim_that_is_rolled_back_has_started_nothing(
     sound()
 
 
-def test_a_lease_that_ends_leaves_its_start(db: Session, clock: Clock, sound: Sound) -> None:
+def test_an_expired_lease_still_counts_as_a_start(db: Session, clock: Clock, sound: Sound) -> None:
     clock.skip_midnight()
     create(db, "fifo", "key_rate_count => 2, key_rate_interval => '1 minute'")
     job = db.enqueue("q", "a")
@@ -893,7 +893,7 @@ def test_a_lease_that_ends_leaves_its_start(db: Session, clock: Clock, sound: So
 
 
 @pytest.mark.parametrize("change", ["removed", "raised"])
-def test_a_rate_of_keys_that_goes_waits_for_who_puts_off(
+def test_removing_a_key_rate_waits_for_a_claim_that_defers_a_job(
     db: Session, open_session: Open, sound: Sound, change: str
 ) -> None:
     create(db, "fifo", ONE_AN_HOUR)
@@ -932,7 +932,7 @@ def test_a_claim_under_way_obeys_the_rate_of_keys_that_is_set_meanwhile(
     sound()
 
 
-def test_the_first_rate_of_keys_beside_a_claim_that_knows_of_none(
+def test_setting_the_first_key_rate_during_an_open_claim(
     db: Session, gate: Session, open_session: Open, sound: Sound
 ) -> None:
     db.rows("select pgbaton.create_fifo_queue('q')")
@@ -956,7 +956,7 @@ def test_the_first_rate_of_keys_beside_a_claim_that_knows_of_none(
         "select pgbaton.delete_job('q', %s)",
     ],
 )
-def test_an_operator_beside_a_claim_that_puts_off(
+def test_an_operator_waits_for_a_claim_that_defers_a_job(
     db: Session, open_session: Open, sound: Sound, call: LiteralString, end: str
 ) -> None:
     """The call waits for the claim, and lets nothing start."""
@@ -980,7 +980,7 @@ def test_an_operator_beside_a_claim_that_puts_off(
 
 
 @pytest.mark.parametrize("how", ["commit", "rollback"])
-def test_upkeep_and_claims_beside_the_row_of_one_key(
+def test_maintenance_and_claims_share_a_key_rate_row_without_waiting(
     db: Session, open_session: Open, clock: Clock, sound: Sound, how: str
 ) -> None:
     """Neither waits when the interval of a key is over, and no start since then is forgotten.
@@ -1013,7 +1013,7 @@ def test_upkeep_and_claims_beside_the_row_of_one_key(
     sound()
 
 
-def test_who_sleeps_past_the_time_of_a_key_is_woken(db: Session, open_session: Open) -> None:
+def test_a_worker_is_woken_when_a_key_rate_refills(db: Session, open_session: Open) -> None:
     """Somebody else put its job off, and may be busy when it is due."""
     limits: LiteralString = "max_running => 2, key_rate_count => 1, key_rate_interval => '5 s'"
     create(db, "fifo", limits)
@@ -1037,7 +1037,7 @@ def test_who_sleeps_past_the_time_of_a_key_is_woken(db: Session, open_session: O
 
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("policy", KEYED)
-def test_no_window_of_a_key_has_more_starts_and_none_starts_later_than_it_may(
+def test_a_key_rate_is_never_exceeded_and_fully_used(
     db: Session, clock: Clock, sound: Sound, policy: str, seed: int
 ) -> None:
     clock.skip_midnight()
@@ -1098,8 +1098,8 @@ def test_no_window_of_a_key_has_more_starts_and_none_starts_later_than_it_may(
     sound()
 
 
-def test_keys_that_wait_are_not_passed(db: Session, open_session: Open) -> None:
-    """R04, R12: a claim reads no more with a thousand keys that are used up than with ten."""
+def test_a_claim_does_not_read_rate_limited_keys(db: Session, open_session: Open) -> None:
+    """A claim reads no more with a thousand keys that are used up than with ten."""
     reads: LiteralString = """
         select coalesce(sum(pg_stat_get_xact_blocks_fetched(c.oid)), 0)::int from pg_class as c
         where c.relnamespace = 'pgbaton'::regnamespace
@@ -1164,7 +1164,7 @@ def test_a_claim_that_looks_again_gets_no_second_job_of_a_key(
     sound()
 
 
-def test_two_claims_beside_a_limit_that_was_lowered(
+def test_concurrent_claims_obey_a_lowered_limit(
     db: Session, open_session: Open, sound: Sound
 ) -> None:
     """Who cannot look at the places above it, since another claim does, starts nothing."""

@@ -1,4 +1,4 @@
-"""Upkeep goes on: one row that cannot be handled costs that row, whatever is bad about it.
+"""Maintenance: one row that cannot be handled costs that row, whatever is bad about it.
 
 Nothing here lists what a step does with which table: each row that the upkeep of a neglected
 database writes is seen by a trigger, and then each kind of them is refused, left out or locked
@@ -227,7 +227,7 @@ NOT_NEGLECTED = {"jobs of old days", "days", "idle lanes"}
 """They have rows, but none in this database: see test_retention.py."""
 
 
-def test_every_step_handles_its_rows_by_themselves(neglected: Session) -> None:
+def test_every_step_isolates_failing_rows(neglected: Session) -> None:
     """Which steps there are, run_maintenance says; what rows they have, the neglected database."""
     db = neglected
     source = db.one("select prosrc from pg_proc where proname = 'run_maintenance'")
@@ -251,7 +251,7 @@ FULL = [False, pytest.param(True, marks=[pytest.mark.proof, pytest.mark.timeout(
 
 
 @pytest.mark.parametrize("full", FULL)
-def test_one_bad_row_of_each_kind(neglected: Session, full: bool) -> None:
+def test_a_bad_row_of_any_kind_stops_no_other(neglected: Session, full: bool) -> None:
     before, failed, _, _ = written(neglected)
     assert failed == {}
     ways = ["P0001", "left out"] if full else HOW
@@ -274,9 +274,7 @@ def test_one_bad_row_of_each_kind(neglected: Session, full: bool) -> None:
 
 
 @pytest.mark.parametrize("full", FULL)
-def test_one_row_that_somebody_has_locked(
-    neglected: Session, open_session: Open, full: bool
-) -> None:
+def test_a_locked_row_stops_no_other(neglected: Session, open_session: Open, full: bool) -> None:
     """As a prepared transaction may for days."""
     db, other = neglected, open_session()
     before, _, _, _ = written(db)
@@ -312,7 +310,7 @@ EVENT = """
 """
 
 
-def test_one_table_that_cannot_be_dropped(db: Session, clock: Clock) -> None:
+def test_a_table_that_cannot_be_dropped_stops_no_other(db: Session, clock: Clock) -> None:
     """An event trigger of somebody refuses it; the other days go."""
     clock.skip_midnight()
     names = []
@@ -340,7 +338,7 @@ def test_one_table_that_cannot_be_dropped(db: Session, clock: Clock) -> None:
     assert done["days_dropped"] == 2
 
 
-def test_one_key_that_cannot_be_handed_on(neglected: Session) -> None:
+def test_a_key_that_cannot_advance_stops_no_other(neglected: Session) -> None:
     """Claims go on beside it, whether they tend or pass released keys on by themselves."""
     db = neglected
     db.rows(

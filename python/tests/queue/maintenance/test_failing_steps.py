@@ -1,4 +1,4 @@
-"""Upkeep goes on: what one step of run_maintenance meets costs that step alone.
+"""Maintenance: what one step of run_maintenance meets costs that step alone.
 
 The matrices come from the catalog: each table of the schema is locked by somebody, and each refuses
 to be written. Which steps need a table is not listed here: a step is tried alone, and the locks
@@ -117,7 +117,7 @@ def some(tables: list[str], full: bool) -> Iterator[str]:
 
 
 @pytest.mark.parametrize("full", [False, pytest.param(True, marks=pytest.mark.proof)])
-def test_a_table_that_somebody_has_locked(
+def test_a_locked_table_fails_only_its_steps(
     neglected: Session, open_session: Open, needs: dict[str, set[str]], full: bool
 ) -> None:
     """As ALTER TABLE or VACUUM FULL do; the call returns within the timeout."""
@@ -146,7 +146,7 @@ def test_a_table_that_somebody_has_locked(
 
 
 @pytest.mark.parametrize("table", ["baton_release", "queue_grant", "watermark"])
-def test_what_tells_where_upkeep_stands_is_locked(
+def test_maintenance_runs_while_its_bookkeeping_is_locked(
     neglected: Session, open_session: Open, table: str
 ) -> None:
     """Released keys, who may hear of what, and when upkeep ran: it is done all the same."""
@@ -164,7 +164,7 @@ def test_what_tells_where_upkeep_stands_is_locked(
 
 
 @pytest.mark.parametrize("code", ["P0001", "23505", "22P02", "XX000", "PB002"])
-def test_a_table_that_refuses_to_be_written(
+def test_an_unwritable_table_fails_only_its_steps(
     neglected: Session, poison: Poison, needs: dict[str, set[str]], code: str
 ) -> None:
     db = neglected
@@ -196,9 +196,7 @@ def test_a_table_that_refuses_to_be_written(
 
 
 @pytest.mark.parametrize("code", ["57014", "25006", "40001", "ZZ001"])
-def test_what_concerns_the_call_as_a_whole_is_raised(
-    neglected: Session, poison: Poison, code: str
-) -> None:
+def test_errors_of_the_whole_call_are_raised(neglected: Session, poison: Poison, code: str) -> None:
     db = neglected
     poison(code, "insert or update or delete on pgbaton.span")
     assert db.refusal("select pgbaton.run_maintenance()") == code
@@ -206,7 +204,7 @@ def test_what_concerns_the_call_as_a_whole_is_raised(
 
 
 @pytest.mark.parametrize("by", ["run_maintenance()", "claim_job_batch('w')"])
-def test_one_job_that_cannot_be_taken_back(
+def test_one_job_that_cannot_be_recovered(
     db: Session, clock: Clock, poison: Poison, by: str
 ) -> None:
     """Others are; it is tried again ten minutes later, and health() says so all the time."""
@@ -305,7 +303,7 @@ def test_many_schedules_of_keys_that_a_producer_holds(
     assert (done["scheduled"], "failed" in done) == (40, False)
 
 
-def test_a_narrowed_caller_hears_of_no_other_queue(
+def test_a_restricted_caller_learns_of_no_other_queue(
     db: Session, open_session: Open, clock: Clock
 ) -> None:
     db.rows("select pgbaton.create_queue('mine')")

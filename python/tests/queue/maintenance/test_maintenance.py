@@ -11,7 +11,7 @@ ONCE = "select pgbaton.run_maintenance(once_a_minute => true)"
 
 
 @pytest.mark.parametrize("end", ["commit", "rollback", "death"])
-def test_who_asks_while_another_session_is_at_it(
+def test_maintenance_runs_once_a_minute_across_sessions(
     db: Session, open_session: Callable[[], Session], clock: Clock, end: str
 ) -> None:
     first = open_session()

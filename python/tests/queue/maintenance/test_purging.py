@@ -60,7 +60,9 @@ def test_purging_while_somebody_holds_a_lock(
     sound()
 
 
-def test_partitions_are_missing(db: Session, clock: Clock, sound: Sound) -> None:
+def test_retention_catches_up_after_days_without_maintenance(
+    db: Session, clock: Clock, sound: Sound
+) -> None:
     """Nobody ran maintenance for days: nothing is lost, and retention catches up."""
     db.rows("select pgbaton.create_fifo_queue('q', max_attempts => 1, retention => '1 day')")
     before = db.enqueue("q", "k")

@@ -2,6 +2,9 @@
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
+
 LEVELS = ["read committed", "repeatable read", "serializable"]
 LOSE_EVENTS = "delete from pgbaton.baton_release"
 NEXT_EVENT = "nextval('pgbaton.baton_release_id_seq')"

@@ -61,7 +61,7 @@ LONG_TRANSACTIONS = {
 
 
 @pytest.mark.parametrize("what", LONG_TRANSACTIONS)
-def test_a_long_transaction_puts_off_the_drop_and_not_retention(
+def test_a_long_transaction_delays_the_drop_but_not_retention(
     open_session, db, clock, day, sound, what
 ):
     db.rows("select pgbaton.create_queue('q', retention => '3 days')")
@@ -83,7 +83,7 @@ def test_a_long_transaction_puts_off_the_drop_and_not_retention(
     assert list(db.claim("q")) == [jobs[19]]
 
 
-def test_a_drop_that_found_the_tables_in_use_rests(open_session, db, clock, day):
+def test_a_drop_backs_off_when_the_tables_are_in_use(open_session, db, clock, day):
     """Every try holds up others for 50 ms."""
     clock.advance("16 days")
     reader = open_session()
@@ -115,7 +115,7 @@ def test_an_older_snapshot_sees_every_job_while_its_day_is_removed(
     until_dropped(db, clock)
 
 
-def test_a_job_that_is_committed_while_its_day_goes_is_not_lost(
+def test_a_job_committed_while_its_partition_is_dropped_is_kept(
     open_session, db, clock, day, sound
 ):
     db.rows("select pgbaton.create_queue('q', retention => '0')")
@@ -131,7 +131,9 @@ def test_a_job_that_is_committed_while_its_day_goes_is_not_lost(
     assert list(db.claim("q")) == [job]
 
 
-def test_jobs_that_end_while_their_day_goes_keep_their_history(open_session, db, clock, day, sound):
+def test_jobs_finished_while_their_partition_is_dropped_keep_their_history(
+    open_session, db, clock, day, sound
+):
     db.rows("select pgbaton.create_queue('q', retention => '1 day', lease => '30 days')")
     jobs = db.enqueue_batch("q", 100)
     db.complete(db.claim("q", 95))
@@ -165,7 +167,7 @@ def test_a_claim_skips_jobs_that_are_being_moved_and_gets_them_afterwards(
     sound()
 
 
-def test_retention_keeps_no_producer_or_worker_out(open_session, db, clock, sound):
+def test_retention_blocks_no_producer_or_worker(open_session, db, clock, sound):
     db.rows("select pgbaton.create_fifo_queue('q', retention => '1 day')")
     db.enqueue("q", "k")
     run_all(db)
@@ -255,7 +257,7 @@ def test_a_step_that_reaches_the_timeout_stops_no_schedule(db, clock):
     assert (done["scheduled"], list(done["failed"])) == (1, ["retention"])
 
 
-def test_retention_stops_at_its_deadline_and_goes_on_in_the_next_call(db, clock):
+def test_retention_stops_at_its_deadline_and_continues_in_the_next_call(db, clock):
     db.rows("select pgbaton.create_queue('q', retention => '1 day')")
     db.enqueue_batch("q", 2000)
     db.complete(db.claim("q", 2000))

@@ -90,7 +90,7 @@ def test_sleeping_and_waking_stays_as_cheap_under_an_old_snapshot(
         assert last[what] <= max(count * 1.2, count + slack.get(what, 4)), (first, last)
 
 
-def test_what_fifty_sleepers_cost(dsn: str, conn: psycopg.Connection[Any]) -> None:
+def test_the_cost_of_fifty_idle_workers(dsn: str, conn: psycopg.Connection[Any]) -> None:
     """An enqueue that wakes all of them, and one that wakes none."""
     conn.execute("select pgbaton.create_queue('q'), pgbaton.create_queue('other')")
     conn.execute("select pgbaton.enqueue_job('q'), pgbaton.enqueue_job('other')")

@@ -72,7 +72,7 @@ def small_notify_queue() -> Iterator[Session]:
             db.close()
 
 
-def test_the_queue_is_full(small_notify_queue: Session) -> None:
+def test_work_continues_when_the_notify_queue_is_full(small_notify_queue: Session) -> None:
     """A listener in an open transaction holds all of it up. Nobody is woken; work goes on."""
     db = small_notify_queue
     db.rows("select pgbaton.create_fifo_queue('q')")

@@ -1,4 +1,4 @@
-"""Specification c where it needs two sessions: which workers are notified, and by what."""
+"""Which workers are notified, and by which calls."""
 
 from __future__ import annotations
 
@@ -9,6 +9,9 @@ import psycopg
 import pytest
 from internals import forget_idle_workers
 from psycopg import sql
+
+pytestmark = pytest.mark.slow
+
 
 Connection = psycopg.Connection[Any]
 END = "the end"
@@ -138,9 +141,7 @@ def test_a_key_and_a_queue_that_are_resumed_notify(
     assert heard(sleepers) == {"any": 1, "a": 0, "a and b": 0, "z": 1}
 
 
-def test_a_queue_that_gives_up_its_order_notifies(
-    conn: Connection, sleepers: dict[str, Sleeper]
-) -> None:
+def test_turning_fifo_off_notifies(conn: Connection, sleepers: dict[str, Sleeper]) -> None:
     conn.execute("select pgbaton.enqueue_job('keys', singleton_key => 'k', tags => '{a}')")
     conn.execute("select pgbaton.enqueue_job('keys', singleton_key => 'k', tags => '{z}')")
     heard(sleepers)

@@ -74,6 +74,7 @@ def create(db: Session, policy: str = "standard") -> None:
     Scene(db, policy).create()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("call", "policy"),
     [
@@ -82,7 +83,9 @@ def create(db: Session, policy: str = "standard") -> None:
         for policy in [p for p in way.policies if p in ("standard", "fifo")] or way.policies[:1]
     ],
 )
-def test_every_way_wakes_few_and_tells_all(db: Session, idle: Idle, call: str, policy: str) -> None:
+def test_every_call_wakes_few_workers_and_schedules_the_rest(
+    db: Session, idle: Idle, call: str, policy: str
+) -> None:
     scene = Scene(db, policy)
     scene.create()
     WAYS[call].prepare(scene)
@@ -96,7 +99,7 @@ def test_every_way_wakes_few_and_tells_all(db: Session, idle: Idle, call: str, p
     assert max(delays) <= 5000
 
 
-def test_the_longest_idle_is_woken_and_the_latest_seen_stands_by(db: Session, idle: Idle) -> None:
+def test_the_longest_idle_worker_is_woken_and_the_newest_stands_by(db: Session, idle: Idle) -> None:
     create(db)
     idle.register_six()
     db.enqueue("q")
@@ -109,7 +112,7 @@ def test_the_longest_idle_is_woken_and_the_latest_seen_stands_by(db: Session, id
 @pytest.mark.parametrize(("jobs", "woken"), [(1, "a"), (3, "abc"), (6, SIX), (500, SIX)])
 @pytest.mark.parametrize("policy", ["standard", "fifo"])
 @pytest.mark.parametrize("how", ["batch", "transaction", "release"])
-def test_as_many_are_woken_as_there_are_jobs(
+def test_one_worker_is_woken_per_job(
     db: Session, idle: Idle, how: str, policy: str, jobs: int, woken: str
 ) -> None:
     create(db, policy)
@@ -254,7 +257,7 @@ def test_one_worker_waits_for_a_due_time(db: Session, idle: Idle, clock: Clock, 
     assert idle.register("f") == 0, "a standby finds the job if the others have died"
 
 
-def test_jobs_that_become_due_wake_as_many(db: Session, idle: Idle, clock: Clock) -> None:
+def test_due_jobs_wake_one_worker_each(db: Session, idle: Idle, clock: Clock) -> None:
     create(db)
     db.rows("select pgbaton.enqueue_batch('q', '{1,2,3}', run_at => pgbaton._now() + '10 s')")
     idle.register_six()
@@ -273,7 +276,7 @@ def test_a_free_slot_wakes_one(db: Session, idle: Idle) -> None:
     assert idle.delays() == ONE_WOKEN
 
 
-def test_a_refilled_rate_spreads(db: Session, idle: Idle, clock: Clock) -> None:
+def test_a_refilled_rate_reaches_other_workers(db: Session, idle: Idle, clock: Clock) -> None:
     create(db)
     db.rows("select pgbaton.set_queue_limits('q', rate_count => 3, rate_interval => '10 seconds')")
     db.enqueue_batch("q", 10)

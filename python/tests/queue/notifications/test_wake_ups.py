@@ -44,9 +44,9 @@ NEVER = {
     "leases only: test_a_shorter_lease_wakes": "update_queue",
     "it enqueues as run_schedule does, which is tried": "declare_schedule",
     "it passes the baton as fail_job and skip_job do, which are tried": "report_leftovers",
-    "limits, in test_limits.py": "set_queue_limits",
+    "limits, in test_limit_races.py": "set_queue_limits",
     "it was claimable before: test_a_job_that_changes_its_lane_is_not_missed": "change_priority",
-    "test_order_that_is_given_up_wakes, since it waits for open producers": "set_fifo_mode",
+    "test_turning_fifo_off_wakes_a_worker, since it waits for open producers": "set_fifo_mode",
 }  # fmt: skip
 
 
@@ -410,7 +410,7 @@ def play_all(stage: list[Session], cases: list[tuple[str, str, str, str]]) -> li
     return failed
 
 
-def test_some_of_the_matrix(stage: list[Session]) -> None:
+def test_sampled_calls_wake_a_sleeping_worker(stage: list[Session]) -> None:
     """Each way once, and 100 more."""
     dice = random.Random(15)  # noqa: S311
     some = [dice.choice([c for c in CASES if c[0] == call]) for call in WAYS]
@@ -421,12 +421,12 @@ def test_some_of_the_matrix(stage: list[Session]) -> None:
 
 @pytest.mark.proof
 @pytest.mark.timeout(1800)
-def test_the_whole_matrix(stage: list[Session]) -> None:
+def test_every_call_wakes_a_sleeping_worker(stage: list[Session]) -> None:
     print(f"{len(CASES)} cases: {len(WAYS)} ways, {len(ORDERS)} orders, {len(LEVELS)} levels")
     assert play_all(stage, CASES) == []
 
 
-def test_every_function_has_its_way(open_session: Open) -> None:
+def test_every_function_is_in_the_wake_up_matrix(open_session: Open) -> None:
     public = {
         row[0]
         for row in open_session().rows(
@@ -527,7 +527,7 @@ def test_nobody_sleeps_longer_than_a_lease_of_its_queues(open_session: Open) -> 
 
 
 @pytest.mark.parametrize("level", LEVELS)
-def test_order_that_is_given_up_wakes(open_session: Open, level: str) -> None:
+def test_turning_fifo_off_wakes_a_worker(open_session: Open, level: str) -> None:
     db, session, other = open_session(), open_session(), open_session()
     scene = Scene(db, "fifo")
     scene.create()
@@ -541,7 +541,7 @@ def test_order_that_is_given_up_wakes(open_session: Open, level: str) -> None:
 
 
 @pytest.mark.parametrize("level", LEVELS)
-def test_one_notification_until_it_comes_back(open_session: Open, level: str) -> None:
+def test_a_worker_is_notified_once_per_sleep(open_session: Open, level: str) -> None:
     """Fifty enqueues, one transaction each or one for all, one notification."""
     db, session = open_session(), open_session()
     db.rows("select pgbaton.create_queue('q')")
@@ -563,7 +563,7 @@ def test_one_notification_until_it_comes_back(open_session: Open, level: str) ->
     assert sleeper.heard() == 1
 
 
-def test_a_notification_that_is_rolled_back_leaves_it_asleep(open_session: Open) -> None:
+def test_a_rolled_back_notification_leaves_the_worker_asleep(open_session: Open) -> None:
     db, session, third = open_session(), open_session(), open_session()
     db.rows("select pgbaton.create_queue('q')")
     sleeper = Sleeper(session)
@@ -591,7 +591,7 @@ def test_an_idle_system_stays_idle(open_session: Open) -> None:
         assert sleeper.wait == wait
 
 
-def test_another_role_of_the_same_name(open_session: Open) -> None:
+def test_workers_of_two_roles_may_share_a_name(open_session: Open) -> None:
     db, mine, theirs = open_session(), open_session(), open_session()
     db.rows("select pgbaton.create_queue('q'), pgbaton.create_queue('theirs')")
     db.rows("drop role if exists pgbaton_test_other")

@@ -41,7 +41,7 @@ def test_a_job_is_not_claimed_before_the_one_before_it_has_ended(
     sound()
 
 
-def test_a_lease_is_extended_from_when_the_call_got_hold_of_its_job(
+def test_a_lease_is_extended_from_when_its_lock_was_acquired(
     db: Session, open_session: Callable[[], Session], clock: Clock, sound: Callable[[], None]
 ) -> None:
     db.rows("select pgbaton.create_queue('mail')")

@@ -142,5 +142,5 @@ def test_a_queue_restricted_role_cannot_advance_the_batch_of_another_queue(db, j
     db.rollback()
 
 
-def test_the_guide(dsn):
+def test_the_key_batches_guide_runs(dsn):
     assert_prints_what_it_shows(_assemble.source_root() / "docs" / "key-batches.md", dsn)

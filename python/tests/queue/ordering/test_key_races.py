@@ -53,7 +53,7 @@ ENDINGS = [
 @pytest.mark.parametrize(("first", "producer_end"), ENDINGS)
 @pytest.mark.parametrize("completer_end", ["commit", "rollback"])
 @pytest.mark.parametrize("bulk", [False, True])
-def test_f21_enqueue_sees_the_key_busy_while_the_holder_finishes(
+def test_enqueue_sees_the_key_busy_while_the_holder_finishes(
     db: Session,
     open_session: Open,
     sound: Sound,
@@ -101,7 +101,7 @@ def test_f21_enqueue_sees_the_key_busy_while_the_holder_finishes(
 @pytest.mark.parametrize("producer_end", ["commit", "rollback"])
 @pytest.mark.parametrize("completer_end", ["commit", "rollback"])
 @pytest.mark.parametrize("producer_ends_first", [True, False])
-def test_f21_producer_does_not_wait_for_a_completer_that_left_its_key_idle(
+def test_producer_does_not_wait_for_a_completer_that_left_its_key_idle(
     db: Session,
     open_session: Open,
     sound: Sound,
@@ -134,7 +134,7 @@ def test_f21_producer_does_not_wait_for_a_completer_that_left_its_key_idle(
 
 @pytest.mark.usefixtures("fifo")
 @pytest.mark.parametrize("way_out", ["complete", "skip", "delete", "cancel retry"])
-def test_f21_whoever_lets_the_baton_go_does_not_wait_for_a_producer(
+def test_releasing_a_key_does_not_wait_for_a_producer(
     db: Session, open_session: Open, sound: Sound, way_out: str
 ) -> None:
     job = db.enqueue("q", HOT)
@@ -210,7 +210,7 @@ def test_a_bulk_producer_that_holds_all_keys_stops_no_worker(
 
 @pytest.mark.usefixtures("fifo")
 @pytest.mark.parametrize("claimer_end", ["commit", "rollback"])
-def test_f02_a_locked_head_does_not_let_the_second_job_pass(
+def test_a_locked_head_does_not_let_the_second_job_pass(
     db: Session, open_session: Open, sound: Sound, claimer_end: str
 ) -> None:
     jobs = [db.enqueue("q", HOT) for _ in range(3)]
@@ -226,7 +226,7 @@ def test_f02_a_locked_head_does_not_let_the_second_job_pass(
 
 @pytest.mark.usefixtures("fifo")
 @pytest.mark.parametrize("operator_end", ["commit", "rollback"])
-def test_f02_a_head_that_an_operator_is_deleting_does_not_let_the_second_job_pass(
+def test_a_head_that_an_operator_is_deleting_does_not_let_the_second_job_pass(
     db: Session, open_session: Open, sound: Sound, operator_end: str
 ) -> None:
     """The completer finds the head locked and leaves a release row."""
@@ -247,7 +247,7 @@ def test_f02_a_head_that_an_operator_is_deleting_does_not_let_the_second_job_pas
 
 
 @pytest.mark.usefixtures("fifo")
-def test_f03_f04_many_claims_at_once_get_at_most_one_job_of_a_key(
+def test_many_claims_at_once_get_at_most_one_job_of_a_key(
     db: Session, open_session: Open, sound: Sound
 ) -> None:
     keys = [f"key {n % 10}" for n in range(100)]
@@ -266,7 +266,7 @@ def test_f03_f04_many_claims_at_once_get_at_most_one_job_of_a_key(
 @pytest.mark.usefixtures("fifo")
 @pytest.mark.parametrize("bulk", [False, True])
 @pytest.mark.parametrize("first_end", ["commit", "rollback"])
-def test_f07_two_producers_of_a_key_commit_in_the_order_in_which_their_jobs_run(
+def test_two_producers_of_a_key_commit_in_the_order_in_which_their_jobs_run(
     db: Session, open_session: Open, sound: Sound, bulk: bool, first_end: str
 ) -> None:
     first, second = open_session(), open_session()
@@ -341,10 +341,10 @@ def test_a_claim_that_passed_a_released_baton_and_is_rolled_back_loses_nothing(
 @pytest.mark.usefixtures("continuing")
 @pytest.mark.parametrize("completer_end", ["commit", "rollback"])
 @pytest.mark.parametrize("has_sibling", [False, True])
-def test_retry_job_of_a_key_that_went_on_while_its_holder_finishes(
+def test_retrying_a_passed_job_while_the_keys_holder_finishes(
     db: Session, open_session: Open, sound: Sound, completer_end: str, has_sibling: bool
 ) -> None:
-    """F21 again: retry_job sees the key busy, the completer sees nobody waiting."""
+    """retry_job sees the key busy, the completer sees nobody waiting."""
     failed, holder = db.enqueue("q", HOT), db.enqueue("q", HOT)
     sibling = [db.enqueue("q", HOT)] if has_sibling else []
     assert fail_next(db) == failed
@@ -516,7 +516,7 @@ def test_two_bulk_producers_with_the_same_keys_in_opposite_order_do_not_deadlock
 def test_recovery_keeps_the_key_while_a_producer_and_a_claim_look(
     db: Session, open_session: Open, sound: Sound, clock: Clock
 ) -> None:
-    """F16: there is no gap between taking the job from a dead worker and giving it to the next."""
+    """There is no gap between taking the job from a dead worker and giving it to the next."""
     holder, sibling = db.enqueue("q", HOT), db.enqueue("q", HOT)
     lost = db.claim("q", 1, "1 minute")
     clock.advance("2 minutes")
@@ -543,7 +543,7 @@ CANCEL: LiteralString = "select cancelled_job_ids from pgbaton.cancel_jobs(job_i
 @pytest.mark.usefixtures("fifo")
 @pytest.mark.parametrize("canceller_end", ["commit", "rollback"])
 @pytest.mark.parametrize("place", [1, 3, 11])
-def test_a_baton_is_let_go_while_a_job_of_the_waiting_span_is_cancelled(
+def test_a_key_is_released_while_a_waiting_job_is_cancelled(
     db: Session, open_session: Open, sound: Sound, canceller_end: str, place: int
 ) -> None:
     """Whoever lets go finds the span locked, waits for nobody and leaves the key to a claim."""
@@ -636,7 +636,7 @@ def test_a_batch_of_neighbours_is_enqueued_while_the_holder_finishes(
 
 @pytest.mark.parametrize("how", ["commit", "rollback"])
 @pytest.mark.parametrize("who_waits", ["fail_job", "retry_job"])
-def test_of_two_that_want_to_be_retried_one_stands_there(
+def test_stately_allows_one_of_two_concurrent_retries(
     db: Session, open_session: Open, sound: Sound, who_waits: str, how: str
 ) -> None:
     """Of stately one job of a key waits for its retry; neither call sees the other one."""

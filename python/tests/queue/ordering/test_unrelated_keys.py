@@ -210,7 +210,7 @@ ALONE = {
 }
 
 
-def test_each_call_of_producers_and_workers_is_among_them() -> None:
+def test_every_producer_and_worker_call_is_covered() -> None:
     named = set(ALONE) | {name.split(",")[0] for name in CALLS}
     for audience in ("producer", "worker"):
         assert {path.stem for path in (FUNCTIONS / audience).glob("*.sql")} <= named
@@ -250,7 +250,7 @@ def meet(strangers: tuple[Stranger, Stranger], f: str, g: str) -> None:
         stranger.session.commit()
 
 
-def test_producers_and_the_labels_of_each_other(
+def test_producers_of_unrelated_keys_do_not_wait(
     strangers: tuple[Stranger, Stranger], sound: Sound
 ) -> None:
     for f, g in itertools.product(PRODUCING, repeat=2):
@@ -262,7 +262,9 @@ def test_producers_and_the_labels_of_each_other(
 
 @pytest.mark.proof
 @pytest.mark.timeout(900)
-def test_producers_and_workers(strangers: tuple[Stranger, Stranger], sound: Sound) -> None:
+def test_producers_and_workers_of_unrelated_keys_do_not_wait(
+    strangers: tuple[Stranger, Stranger], sound: Sound
+) -> None:
     for f, g in itertools.product(CALLS, WORKING):
         meet(strangers, f, g)
         meet(strangers, g, f)

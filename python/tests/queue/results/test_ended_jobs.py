@@ -75,7 +75,9 @@ def test_a_transaction_held_open_across_reads_is_delivered_once(
     assert sorted(stream.seen) == sorted(expected)
 
 
-def test_what_is_rolled_back_is_not_read(dsn: str, conn: Conn, jobs: tuple[list[int], int]) -> None:
+def test_a_rolled_back_completion_is_not_read(
+    dsn: str, conn: Conn, jobs: tuple[list[int], int]
+) -> None:
     ids, token = jobs
     stream = Stream(conn)
     with psycopg.connect(dsn) as other:
@@ -86,7 +88,7 @@ def test_what_is_rolled_back_is_not_read(dsn: str, conn: Conn, jobs: tuple[list[
     assert stream.read() == []
 
 
-def test_from_now_on_leaves_out_what_began_before(
+def test_a_stream_from_now_omits_earlier_transactions(
     dsn: str, conn: Conn, jobs: tuple[list[int], int]
 ) -> None:
     ids, token = jobs
@@ -101,6 +103,7 @@ def test_from_now_on_leaves_out_what_began_before(
     assert stream.read() == [ids[2]]
 
 
+@pytest.mark.slow
 def test_many_writers_and_a_reader_that_never_waits(
     dsn: str, conn: Conn, jobs: tuple[list[int], int]
 ) -> None:
@@ -124,7 +127,7 @@ def test_many_writers_and_a_reader_that_never_waits(
     assert len(stream.seen) == len(ids)
 
 
-def test_an_older_snapshot_is_told_that_it_does_not_see_all(
+def test_an_older_snapshot_is_told_that_its_view_is_incomplete(
     dsn: str, conn: Conn, jobs: tuple[list[int], int]
 ) -> None:
     ids, token = jobs

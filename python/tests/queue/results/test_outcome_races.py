@@ -1,4 +1,4 @@
-"""Who waits for the outcome of a job: it is there when the job has ended, whoever ends it."""
+"""Waiting for outcomes while other sessions finish the jobs."""
 
 from __future__ import annotations
 

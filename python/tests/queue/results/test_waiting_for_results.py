@@ -1,7 +1,4 @@
-"""Rows W01 to W08, waiting for outcomes, and T01 to T06, retries.
-
-Over HTTP: gateway/test_http_outcomes.py.
-"""
+"""Waiting for jobs to finish. gateway/test_http_outcomes.py does the same over HTTP."""
 
 from __future__ import annotations
 
@@ -10,13 +7,12 @@ import gc
 import threading
 from collections.abc import Callable
 from datetime import datetime, timedelta
-from itertools import pairwise
 from time import monotonic
 from typing import Any
 
 import psycopg
 import pytest
-from calls import fail, run_all, state
+from calls import fail, run_all
 from internals import idle_workers
 from polling import poll
 from psycopg.conninfo import make_conninfo
@@ -55,11 +51,8 @@ def complete(worker: Session) -> None:
     assert worker.complete(worker.claim("q", 1)) == ["ok"]
 
 
-# W: waiting for an outcome ---------------------------------------------------------------------
-
-
 @pytest.mark.parametrize("is_early", [True, False], ids=["ended before", "ends meanwhile"])
-def test_w01_a_job_that_ends_before_the_wait(
+def test_a_job_that_finished_before_the_wait_is_returned(
     q: Session, open_session: Open, is_early: bool
 ) -> None:
     """Each look is at the state itself: there is nothing to subscribe to, and nothing to miss."""
@@ -81,7 +74,7 @@ def test_w01_a_job_that_ends_before_the_wait(
     ],
 )
 @pytest.mark.parametrize("is_early", [True, False], ids=["gone before", "goes meanwhile"])
-def test_w02_a_job_that_is_removed(
+def test_a_removed_job_ends_the_wait(
     q: Session, open_session: Open, removal: str, outcome: tuple[Any, ...], is_early: bool
 ) -> None:
     """Gone is an outcome, too: a state of null."""
@@ -95,7 +88,7 @@ def test_w02_a_job_that_is_removed(
     assert found == [(job, *outcome)]
 
 
-def test_w02_a_result_is_kept_as_long_as_the_queue_says(q: Session, clock: Clock) -> None:
+def test_a_result_is_kept_for_the_queues_retention(q: Session, clock: Clock) -> None:
     clock.skip_midnight()
     q.rows("select pgbaton.update_queue('q', retention => '2 days')")
     job = q.enqueue("q")
@@ -110,7 +103,7 @@ def test_w02_a_result_is_kept_as_long_as_the_queue_says(q: Session, clock: Clock
     assert q.rows(WAIT, job) == [(job, None, None)]
 
 
-def test_w03_a_wait_has_an_end(q: Session, races_dsn: str) -> None:
+def test_a_wait_times_out(q: Session, races_dsn: str) -> None:
     """That the time is over is no failure: fewer rows, and the same call again goes on waiting."""
     job = q.enqueue("q")
     call = "select count(*) from pgbaton.wait_for_outcomes(array[%s::bigint], %s)"
@@ -123,7 +116,7 @@ def test_w03_a_wait_has_an_end(q: Session, races_dsn: str) -> None:
         assert [one.state for one in client.wait_for_outcomes([job])] == ["completed"]
 
 
-def test_w04_the_connection_is_lost(q: Session, races_dsn: str) -> None:
+def test_a_lost_connection_ends_the_wait(q: Session, races_dsn: str) -> None:
     """The wait ends with an error, never hangs, and the next one connects again and looks."""
     job = q.enqueue("q")
     errors: list[str | None] = []
@@ -152,7 +145,7 @@ def test_w04_the_connection_is_lost(q: Session, races_dsn: str) -> None:
 
 
 @pytest.mark.parametrize("waits", [1000, pytest.param(10_000, marks=pytest.mark.proof)])
-def test_w05_nothing_is_left_of_a_wait(q: Session, races_dsn: str, waits: int) -> None:
+def test_a_wait_leaks_nothing(q: Session, races_dsn: str, waits: int) -> None:
     open_job = q.enqueue("q")
     ended = q.enqueue("q", run_at=datetime(2001, 1, 1).astimezone())
     q.rows("select pgbaton.delete_job('q', %s)", ended)
@@ -181,7 +174,7 @@ def test_w05_nothing_is_left_of_a_wait(q: Session, races_dsn: str, waits: int) -
     assert idle_workers(q.conn) == 0
 
 
-def test_w06_many_wait_over_one_connection(q: Session, races_dsn: str) -> None:
+def test_many_waits_share_one_connection(q: Session, races_dsn: str) -> None:
     """Who waits for a job that never ends holds up nobody: between two looks nothing is held."""
     never, *jobs = q.enqueue_batch("q", 50)
     tokens = q.claim("q", 50)
@@ -202,7 +195,9 @@ def test_w06_many_wait_over_one_connection(q: Session, races_dsn: str) -> None:
     assert sorted(task.result()[0].job_id for task in done) == jobs
 
 
-def test_w07_a_job_waits_for_its_child(q: Session, races_dsn: str) -> None:
+def test_a_parent_that_blocks_its_own_child_times_out_and_is_explained(
+    q: Session, races_dsn: str
+) -> None:
     """By one worker, or in a queue that lets one run: explained, and the time ends it."""
     q.rows("select pgbaton.set_queue_limits('q', max_running => 1)")
     parent = q.enqueue("q")
@@ -219,7 +214,7 @@ def test_w07_a_job_waits_for_its_child(q: Session, races_dsn: str) -> None:
 
 
 @pytest.mark.parametrize("is_early", [True, False], ids=["before", "meanwhile"])
-def test_w08_the_job_is_replaced(q: Session, open_session: Open, is_early: bool) -> None:
+def test_a_replacement_ends_the_wait(q: Session, open_session: Open, is_early: bool) -> None:
     replacing = (
         "select job_id from pgbaton.enqueue_jobs('q',"
         """ '[{"dedup_id": "d", "on_duplicate": "replace"}]')"""
@@ -238,7 +233,7 @@ def test_w08_the_job_is_replaced(q: Session, open_session: Open, is_early: bool)
     assert q.rows(WAIT, by) == [(second, "completed", None)]
 
 
-def test_w08_the_job_is_retried(q: Session, open_session: Open) -> None:
+def test_a_wait_follows_retries(q: Session, open_session: Open) -> None:
     """A retry is no end: the wait goes on for the same job."""
     job = q.enqueue("q")
     waiting = seen_waiting(q, open_session())
@@ -250,159 +245,7 @@ def test_w08_the_job_is_retried(q: Session, open_session: Open) -> None:
     assert waiting.rows() == [(job, "completed", None)]
 
 
-# T: retries ------------------------------------------------------------------------------------
-
-
-@pytest.fixture
-def later(db: Session, clock: Clock) -> Callable[[list[int]], list[float]]:
-    """In how many seconds jobs run again."""
-    clock.skip_midnight()
-    return lambda jobs: [
-        row[0]
-        for row in db.rows(
-            "select extract(epoch from j.run_at - pgbaton._now())::double precision"
-            " from unnest(%s::bigint[]) with ordinality as i (id, no)"
-            " cross join lateral pgbaton.get_job(i.id) as j order by i.no",
-            jobs,
-        )
-    ]
-
-
-Later = Callable[[list[int]], list[float]]
-
-
-def fail_all(db: Session) -> list[int]:
-    failed: list[int] = []
-    while held := db.claim("q", 1000):
-        db.rows(
-            "select pgbaton.fail_jobs(%s, array_fill('no'::text, array[%s]), %s)",
-            list(held), len(held), next(iter(held.values())),
-        )  # fmt: skip
-        failed += held
-    return failed
-
-
-def test_t01_a_thousand_that_fail_at_once(db: Session, later: Later, clock: Clock) -> None:
-    """By default each wait is drawn between half of what the curve says and all of it."""
-    db.rows("select pgbaton.create_queue('q', max_attempts => null)")
-    db.enqueue_batch("q", 1000)
-    for wait in (1, 2, 4, 8):
-        waits = sorted(later(fail_all(db)))
-        assert len(waits) == 1000
-        assert wait / 2 <= waits[0] < 0.55 * wait
-        assert 0.95 * wait < waits[-1] <= wait
-        assert len(set(waits)) > 900
-        assert max(b - a for a, b in pairwise(waits)) < wait / 20
-        clock.advance("8 s")
-
-
-@pytest.mark.parametrize("attempt", [25, 1000, 2**31 - 2])
-def test_t02_growth_has_a_cap(db: Session, attempt: int) -> None:
-    """Whatever the attempt: no wait above retry_delay_max, no overflow."""
-    db.rows("select pgbaton.create_queue('q', max_attempts => null, retry_delay_max => '1 hour')")
-    waits = [
-        row[0]
-        for row in db.rows(
-            "select pgbaton._retry_delay(%s, null, q) from pgbaton.queue as q"
-            " cross join generate_series(1, 100)",
-            attempt,
-        )
-    ]
-    assert timedelta(minutes=30) <= min(waits) <= max(waits) <= timedelta(hours=1)
-
-
-CURVES: dict[str, tuple[dict[str, object], list[float]]] = {
-    "constant": ({"retry_delay": "10 s", "retry_backoff": False}, [10, 10, 10]),
-    "linear": ({"backoff_schedule": ["10 s", "20 s", "30 s"]}, [10, 20, 30]),
-    "list": ({"backoff_schedule": ["1 s", "1 hour"]}, [1, 3600, 3600]),
-    "exponential": ({"retry_delay": "10 s", "retry_backoff": True}, [10, 20, 40]),
-}
-
-
-@pytest.mark.parametrize("whose", ["queue", "job"])
-@pytest.mark.parametrize("curve", CURVES)
-def test_t03_any_curve(db: Session, later: Later, clock: Clock, whose: str, curve: str) -> None:
-    options, expected = CURVES[curve]
-    given = "".join(f", {name} => %({name})s" for name in options)
-    db.conn.execute(
-        f"select pgbaton.create_queue('q', max_attempts => 9{given if whose == 'queue' else ''})",
-        options,
-    )
-    job = db.conn.execute(
-        f"select pgbaton.enqueue_job('q', max_attempts => 9{given if whose == 'job' else ''})",
-        options,
-    ).fetchone()[0]
-    for wait in expected:
-        assert fail_all(db) == [job]
-        [found] = later([job])
-        assert found == wait if curve != "exponential" else wait / 2 <= found <= wait
-        clock.advance("1 hour")
-
-
-def test_t04_only_runs_are_counted(q: Session, clock: Clock) -> None:
-    """Waiting for a place, a snooze, a pause and a worker that stops cost no attempt."""
-    clock.skip_midnight()
-    q.rows("select pgbaton.set_queue_limits('q', max_running => 1)")
-    blocker = q.enqueue("q", priority=200)
-    held = q.claim("q")
-    assert list(held) == [blocker]
-    job = q.enqueue("q")
-    for _ in range(3):
-        assert q.claim("q") == {}  # three waits for a place
-    q.complete(held)
-    for _ in range(3):
-        [(snoozed, token)] = q.claim("q").items()
-        q.rows("select pgbaton.release_jobs(array[%s::bigint], %s, '10 s')", snoozed, token)
-        clock.advance("10 s")
-    assert fail(q, q.claim("q"), retry_in="0") == "retry"
-    assert q.rows("select attempt from pgbaton.get_job(%s)", job) == [(1,)]
-    assert fail(q, q.claim("q"), retry_in="0") == "retry"
-    assert fail(q, q.claim("q"), retry_in="0") == "failed"
-
-
-def test_t05_a_setting_of_the_queue_is_read_at_the_failure(q: Session, later: Later) -> None:
-    """What a job brings itself stays with it."""
-    plain = q.enqueue("q")
-    own = q.enqueue("q", retry_delay="7 s", retry_backoff=False)
-    q.rows("select pgbaton.update_queue('q', retry_delay => '1 minute', retry_backoff => false)")
-    assert fail_all(q) == [plain, own]
-    assert later([plain, own]) == [60, 7]
-    q.rows("select pgbaton.update_queue('q', retry_delay => '2 minutes')")
-    assert later([plain, own]) == [60, 7], "a wait that has begun stays"
-
-
-def test_t05_so_is_the_number_of_attempts(q: Session) -> None:
-    plain, own = q.enqueue("q"), q.enqueue("q", max_attempts=3)
-    q.rows("select pgbaton.update_queue('q', max_attempts => 1)")
-    fail_all(q)
-    assert [state(q, job) for job in (plain, own)] == ["failed", "retry"]
-
-
-@pytest.mark.parametrize("fate", ["hangs before", "is killed", "hangs with the job"])
-def test_t06_who_recovers_is_stuck_itself(
-    q: Session, open_session: Open, clock: Clock, fate: str
-) -> None:
-    """Recovery is part of each claim."""
-    clock.skip_midnight()
-    first, second = q.enqueue_batch("q", 2)
-    assert list(q.claim("q", 1, "5 s")) == [first]
-    reaper = open_session()
-    reaper.begin()
-    reaper.rows("select pgbaton.run_maintenance()")
-    clock.advance("6 s")
-    if fate != "hangs before":
-        reaper.rows("select pgbaton.recover_stale_jobs()")
-    if fate == "is killed":
-        q.rows("select pg_terminate_backend(%s, 30000)", reaper.pid)
-    q.never_waits()
-    others = [second] if fate == "hangs with the job" else [first, second]
-    assert sorted(q.claim("q", 10)) == others, "nobody else has to wait"
-    if fate == "hangs with the job":
-        reaper.rollback()
-        assert list(q.claim("q")) == [first]
-
-
-def test_w02_outcomes_of_many_states_at_once(q: Session, races_dsn: str) -> None:
+def test_outcomes_of_many_states_at_once(q: Session, races_dsn: str) -> None:
     """One row each, in the given order, also for what is gone or never was."""
     done, failed, open_job = q.enqueue_batch("q", 3)
     held = q.claim("q", 2)

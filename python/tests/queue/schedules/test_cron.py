@@ -19,6 +19,9 @@ import psycopg
 import pytest
 from cronsim import CronSim, CronSimError
 
+pytestmark = pytest.mark.slow
+
+
 ZONES = [
     "Europe/Berlin",
     "America/New_York",
@@ -192,7 +195,7 @@ CLOCK_CHANGES = """
 """
 
 
-def test_when_the_clocks_change(conn: psycopg.Connection[Any]) -> None:
+def test_daylight_saving_changes_match_cronsim(conn: psycopg.Connection[Any]) -> None:
     rows = [[cell.strip() for cell in row.split("|")] for row in CLOCK_CHANGES.split("\n")[1:-1]]
     cases = [
         (f"{cron} * * *", zone, datetime.fromisoformat(start)) for cron, zone, start, _, _ in rows
@@ -201,7 +204,7 @@ def test_when_the_clocks_change(conn: psycopg.Connection[Any]) -> None:
         assert found == datetime.fromisoformat(expected), why
 
 
-def test_the_session_has_no_say(conn: psycopg.Connection[Any]) -> None:
+def test_session_settings_do_not_affect_cron(conn: psycopg.Connection[Any]) -> None:
     """Zones whose midnight or day is missing, where a date has no instant of its own."""
     cases = [
         ("0 12 * * *", "UTC", datetime(2011, 12, 29, 13, tzinfo=UTC)),

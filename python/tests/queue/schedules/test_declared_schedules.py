@@ -101,7 +101,7 @@ def test_removal_and_retry_leave_the_key_sound(db, clock, policy, has_failed):
     assert list(db.claim("q")) == removed[:1]
 
 
-def test_an_open_producer_of_the_key_only_delays_it(db, open_session, clock):
+def test_an_open_producer_of_the_key_only_delays_removal(db, open_session, clock):
     producer = open_session()
     db.one(DECLARE)
     clock.advance("10 s")

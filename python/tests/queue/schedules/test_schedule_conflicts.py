@@ -20,7 +20,7 @@ def check(client):
 
 
 @pytest.mark.parametrize("call", ["create_schedule", "declare_schedule"])
-def test_each_policy_that_leaves_jobs_out(client, caplog, call):
+def test_policies_that_drop_jobs_report_conflicts(client, caplog, call):
     for policy in ["standard", "fifo", "singleton", "short", "stately", "exclusive"]:
         caplog.clear()
         client.create_queue(policy, policy=policy)
@@ -59,6 +59,7 @@ def test_a_worker_warns_at_each_start(dsn, client, caplog):
         assert '"q/backup", "q/invoices" in the exclusive queue "q"' in caplog.text
 
 
+@pytest.mark.slow
 def test_the_command_warns(dsn, client):
     client.create_queue("q", policy="exclusive")
     client.create_schedule("a", "q", "@daily")

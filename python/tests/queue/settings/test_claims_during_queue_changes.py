@@ -36,7 +36,7 @@ CLAIM = "select id from pgbaton.claim_job_batch('w', '{q}', batch_size => %s)"
 @pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize("end", ["before", "after"])
 @pytest.mark.parametrize("change", CHANGES)
-def test_a_queue_that_is_changed_meanwhile(
+def test_a_queue_changed_during_a_claim(
     db: Session, gate: Session, open_session: Open, sound: Sound, change: str, end: str, size: int
 ) -> None:
     """The change ends before the claim goes on, or after the claim has ended."""

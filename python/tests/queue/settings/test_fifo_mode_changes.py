@@ -22,7 +22,7 @@ def homes(db: Session) -> set[str]:
     return {home for home, _, _ in db.rows(WHERE)}
 
 
-def test_where_jobs_stand(db: Session, sound: Callable[[], None]) -> None:
+def test_spans_are_stored_by_state(db: Session, sound: Callable[[], None]) -> None:
     db.rows("select pgbaton.create_queue('q'), pgbaton.create_fifo_queue('f')")
     db.enqueue_batch("q", 10)
     db.enqueue("q", run_at=db.one("select pgbaton._now() + interval '1 hour'"))
@@ -38,7 +38,7 @@ def test_where_jobs_stand(db: Session, sound: Callable[[], None]) -> None:
     sound()
 
 
-def test_a_span_in_the_wrong_home_is_noticed(db: Session, sound: Callable[[], None]) -> None:
+def test_a_span_in_the_wrong_table_is_detected(db: Session, sound: Callable[[], None]) -> None:
     db.rows("select pgbaton.create_queue('q')")
     db.enqueue("q")
     db.rows("""
@@ -51,7 +51,7 @@ def test_a_span_in_the_wrong_home_is_noticed(db: Session, sound: Callable[[], No
 
 @pytest.mark.parametrize("what", ["claim", "complete", "release", "fail", "due"])
 @pytest.mark.parametrize("enabled", [True, False])
-def test_it_waits_for_what_moves_a_span(
+def test_a_mode_change_waits_for_calls_that_move_a_span(
     db: Session,
     clock: Clock,
     open_session: Open,
@@ -112,7 +112,7 @@ ENDED = "select exists (select from pgbaton.job_history as h where %s between h.
 
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
 @pytest.mark.parametrize("enabled", [True, False])
-def test_an_older_snapshot_does_not_put_a_span_where_it_belonged(
+def test_an_older_snapshot_does_not_use_the_previous_mode(
     db: Session, open_session: Open, sound: Callable[[], None], isolation: str, enabled: bool
 ) -> None:
     create = "create_queue" if enabled else "create_fifo_queue"

@@ -20,7 +20,9 @@ FAIL = "select pgbaton.fail_job(%s, 'no', %s)"
         ("fifo", FAIL, "update_queue('q', 'fifo')"),
     ],
 )
-def test_both_commit(db, open_session, sound, policy, finish, change, enqueues_first):
+def test_a_queue_change_and_an_open_worker_both_commit(
+    db, open_session, sound, policy, finish, change, enqueues_first
+):
     db.rows("select pgbaton.create_queue('q', %s)", policy)
     db.enqueue("q", "k")
     [job] = db.claim("q").items()

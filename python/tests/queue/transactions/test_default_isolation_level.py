@@ -11,6 +11,9 @@ from collections.abc import Callable
 import pytest
 from sessions import Clock, Session
 
+pytestmark = pytest.mark.slow
+
+
 Open = Callable[[], Session]
 Sound = Callable[[], None]
 LEVELS = ("read committed", "repeatable read", "serializable")
@@ -81,7 +84,7 @@ def test_jobs_of_one_call_that_wait_for_each_other(db: Session, at: Open, sound:
 
 
 @pytest.mark.parametrize("parents", [17, 40])
-def test_groups_that_are_settled_side_by_side(
+def test_parent_groups_settled_concurrently_release_the_child(
     db: Session, at: Open, sound: Sound, parents: int
 ) -> None:
     """The last of two that look at the same time lets the child go, or the next one does."""
@@ -117,7 +120,7 @@ def test_a_key_that_is_paused_and_resumed(db: Session, at: Open, sound: Sound, p
     sound()
 
 
-def test_a_queue_that_is_to_go_on(db: Session, at: Open, sound: Sound) -> None:
+def test_a_queue_that_continues_after_failures(db: Session, at: Open, sound: Sound) -> None:
     db.rows("select pgbaton.create_fifo_queue('q', max_attempts => 1)")
     first, second = db.enqueue_batch("q", 2, ["k", "k"])
     worker = at()
@@ -131,7 +134,7 @@ def test_a_queue_that_is_to_go_on(db: Session, at: Open, sound: Sound) -> None:
 
 
 @pytest.mark.parametrize("key_limit", [1, 2, 5])
-def test_keys_of_which_several_may_run(db: Session, at: Open, sound: Sound, key_limit: int) -> None:
+def test_a_key_limit_above_one(db: Session, at: Open, sound: Sound, key_limit: int) -> None:
     db.rows("select pgbaton.create_queue('q', 'singleton')")
     db.rows("select pgbaton.set_queue_limits('q', key_limit => %s)", key_limit)
     jobs = db.enqueue_batch("q", 20, ["k", "l"] * 10)
@@ -205,7 +208,7 @@ def test_a_claim_that_saw_the_key_paused_is_open_while_it_is_resumed(
 
 
 @pytest.mark.parametrize("level", LEVELS)
-def test_a_producer_of_several_calls_beside_a_queue_that_is_to_go_on(
+def test_an_open_producer_and_a_switch_to_continue_do_not_wait(
     db: Session, open_session: Open, sound: Sound, level: str
 ) -> None:
     """Neither waits for the other, in whatever order they lock."""

@@ -105,7 +105,7 @@ def drain(worker: Session) -> list[int]:
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
 @pytest.mark.parametrize("policy", ["standard", "block", "continue"])
 @pytest.mark.parametrize("call", CALLS)
-def test_a_call_on_an_older_snapshot(
+def test_a_call_on_an_older_snapshot_is_correct_or_40001(
     db: Session, open_session: Open, sound: Sound, call: str, policy: str, isolation: str
 ) -> None:
     caller = open_session()
@@ -156,7 +156,7 @@ def finish(scene: Scene) -> None:
 
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
 @pytest.mark.parametrize("policy", ["standard", "block"])
-def test_two_claims_and_completions_side_by_side(
+def test_concurrent_claims_and_completions(
     db: Session, open_session: Open, sound: Sound, policy: str, isolation: str
 ) -> None:
     """Both sessions on older snapshots: nothing is handed out twice."""

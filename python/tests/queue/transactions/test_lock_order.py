@@ -530,9 +530,10 @@ OF_SEVERAL = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ordered", [True, False])
 @pytest.mark.parametrize("call", OF_SEVERAL)
-def test_a_call_for_several_jobs_of_which_one_moves_and_a_completion(
+def test_a_multi_job_call_on_a_moving_job_and_a_completion(
     db: Session,
     keys: Keys,
     gate: Session,
@@ -568,7 +569,7 @@ def test_a_call_for_several_jobs_of_which_one_moves_and_a_completion(
 
 
 @pytest.mark.parametrize("call", ["mark_worker_unresponsive", "reset_running_jobs"])
-def test_a_job_that_is_extended_while_all_of_its_worker_are_taken(
+def test_extending_a_lease_and_taking_all_jobs_of_its_worker(
     db: Session, keys: Keys, first: Session, second: Session, sound: Sound, call: str
 ) -> None:
     """It is in another row then, and is taken as well."""
@@ -584,7 +585,7 @@ def test_a_job_that_is_extended_while_all_of_its_worker_are_taken(
     sound()
 
 
-def test_a_queue_with_limits_that_is_put_out_of_order_and_a_failure(
+def test_turning_fifo_off_under_limits_and_a_failure(
     db: Session, keys: Keys, gate: Session, first: Session, second: Session, sound: Sound
 ) -> None:
     """Who fails a job locks it, then its queue."""

@@ -17,7 +17,7 @@ Sound = Callable[[], None]
 
 
 @pytest.mark.parametrize("queue", ["fifo", "standard"])
-def test_completing_in_opposite_order(
+def test_completing_in_opposite_order_does_not_deadlock(
     db: Session, open_session: Open, sound: Sound, queue: str
 ) -> None:
     """Both name the same forty jobs, and wait at one in the middle until both are under way."""
@@ -41,7 +41,9 @@ def test_completing_in_opposite_order(
     sound()
 
 
-def test_enqueuing_in_opposite_order(fifo: Session, open_session: Open, sound: Sound) -> None:
+def test_enqueuing_in_opposite_order_does_not_deadlock(
+    fifo: Session, open_session: Open, sound: Sound
+) -> None:
     keys = [f"key {n}" for n in range(100)]
     gate, first, second = open_session(), open_session(), open_session()
     gate.begin()
@@ -107,7 +109,7 @@ def test_claims_on_older_snapshots(
         assert [job for job in ran if (job - jobs[0]) % 10 == n] == jobs[n::10]
 
 
-def test_a_claim_that_stays_open_for_a_minute(
+def test_an_open_claim_stops_no_other_worker(
     fifo: Session, open_session: Open, clock: Clock, sound: Sound
 ) -> None:
     jobs = fifo.enqueue_batch("q", 20, [f"key {n % 10}" for n in range(20)])
@@ -134,7 +136,7 @@ def test_a_claim_that_stays_open_for_a_minute(
 
 
 @pytest.mark.parametrize("end", ["commit", "rollback"])
-def test_an_enqueue_of_a_hot_key_that_stays_open(
+def test_an_open_enqueue_does_not_stop_its_key(
     fifo: Session, open_session: Open, clock: Clock, sound: Sound, end: str
 ) -> None:
     backlog = [fifo.enqueue("q", "hot") for _ in range(10)]

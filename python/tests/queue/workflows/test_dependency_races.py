@@ -55,7 +55,7 @@ def test_two_claims_settle_the_last_two_groups(
 
 
 @pytest.mark.parametrize("on_failed", ["wait", "cancel", "run"])
-def test_a_parent_fails_while_a_claim_is_at_the_others(
+def test_a_parent_fails_while_a_claim_checks_the_others(
     db: Session, two: tuple[Session, Session], sound: Sound, on_failed: str
 ) -> None:
     first, second = two

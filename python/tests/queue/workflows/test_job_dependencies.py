@@ -1,4 +1,4 @@
-"""Rows D01 to D20, jobs that wait for jobs."""
+"""Workflows: a child runs once, after its parents, and `on_failed` decides if one fails."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def waits_for(db: Session, job: int) -> str:
 
 
 @pytest.mark.parametrize("last", ["first commits first", "second commits first"])
-def test_d01_two_last_parents_side_by_side(
+def test_the_last_two_parents_finish_concurrently(
     flow: Session, open_session: Open, sound: Sound, last: str
 ) -> None:
     parents = [flow.enqueue("q"), flow.enqueue("q")]
@@ -94,7 +94,7 @@ def test_d01_two_last_parents_side_by_side(
     sound()
 
 
-def test_d01_a_claim_that_looks_between_the_two(
+def test_a_claim_between_two_parent_completions(
     flow: Session, open_session: Open, sound: Sound
 ) -> None:
     """The watched parent ends; the next one is ending, and cannot see that it is watched."""
@@ -115,7 +115,7 @@ def test_d01_a_claim_that_looks_between_the_two(
 
 
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
-def test_d01_older_snapshots_end_parents(
+def test_parents_finish_under_older_snapshots(
     flow: Session, open_session: Open, sound: Sound, isolation: str
 ) -> None:
     """Who began before there was a child does not see it."""
@@ -132,7 +132,7 @@ def test_d01_older_snapshots_end_parents(
     sound()
 
 
-def test_d01_many_groups_that_are_settled_side_by_side(
+def test_many_parent_groups_settle_concurrently(
     flow: Session, open_session: Open, sound: Sound
 ) -> None:
     """300 parents are 19 groups of edges, in two groups of these, in one."""
@@ -154,7 +154,7 @@ def test_d01_many_groups_that_are_settled_side_by_side(
     sound()
 
 
-def test_d02_a_child_runs_once(flow: Session, open_session: Open, sound: Sound) -> None:
+def test_a_child_runs_once(flow: Session, open_session: Open, sound: Sound) -> None:
     parent = flow.enqueue("q")
     child = after(flow, parent)
     claimed = flow.claim("q")
@@ -170,7 +170,7 @@ def test_d02_a_child_runs_once(flow: Session, open_session: Open, sound: Sound) 
     sound()
 
 
-def test_d03_a_parent_that_is_handed_out_twice(flow: Session, clock: Clock, sound: Sound) -> None:
+def test_a_parent_claimed_twice_counts_once(flow: Session, clock: Clock, sound: Sound) -> None:
     flow.rows("select pgbaton.update_queue('q', max_attempts => 5)")
     parents = [flow.enqueue("q") for _ in range(3)]
     child = after(flow, *parents)
@@ -187,7 +187,7 @@ def test_d03_a_parent_that_is_handed_out_twice(flow: Session, clock: Clock, soun
 # Parents that are gone, or are not there --------------------------------------------------------
 
 
-def test_d04_d05_what_is_waited_for_outlives_its_retention(
+def test_a_parent_outlives_its_retention_while_a_child_lives(
     flow: Session, clock: Clock, sound: Sound
 ) -> None:
     flow.rows("select pgbaton.update_queue('q', retention => '1 second')")
@@ -208,7 +208,7 @@ def test_d04_d05_what_is_waited_for_outlives_its_retention(
     assert flow.one("select count(*) from pgbaton.job_edge") == 0
 
 
-def test_d06_a_parent_that_has_ended(flow: Session, sound: Sound) -> None:
+def test_a_finished_parent_counts_by_its_outcome(flow: Session, sound: Sound) -> None:
     completed = flow.enqueue("q")
     run_one(flow, completed)
     child = after(flow, completed)
@@ -226,7 +226,7 @@ def test_d06_a_parent_that_has_ended(flow: Session, sound: Sound) -> None:
 
 @pytest.mark.parametrize("first", ["parent", "child"])
 @pytest.mark.parametrize("isolation", ["read committed", "repeatable read"])
-def test_d06_a_parent_that_ends_while_the_child_comes(
+def test_a_parent_finishes_while_its_child_is_enqueued(
     flow: Session, open_session: Open, sound: Sound, first: str, isolation: str
 ) -> None:
     parent = flow.enqueue("q")
@@ -246,7 +246,7 @@ def test_d06_a_parent_that_ends_while_the_child_comes(
     sound()
 
 
-def test_d06_a_sleeper_is_woken_for_a_child_whose_parent_has_ended(
+def test_a_sleeper_is_woken_for_a_child_whose_parent_has_ended(
     flow: Session, open_session: Open
 ) -> None:
     parent = flow.enqueue("q")
@@ -262,7 +262,7 @@ def test_d06_a_sleeper_is_woken_for_a_child_whose_parent_has_ended(
     )
 
 
-def test_d07_a_parent_that_nobody_knows(flow: Session, open_session: Open) -> None:
+def test_an_unknown_parent_is_refused(flow: Session, open_session: Open) -> None:
     with_one: LiteralString = "select pgbaton.enqueue_job('q', after => array[%s::bigint])"
     assert flow.refusal(with_one, 4711) == "PB002"
     assert flow.refusal(with_one, None) == "22023"
@@ -285,7 +285,7 @@ def test_d07_a_parent_that_nobody_knows(flow: Session, open_session: Open) -> No
 # Parents that do not complete -------------------------------------------------------------------
 
 
-def test_d08_a_failed_parent_never_leaves_a_child_unseen(flow: Session, sound: Sound) -> None:
+def test_a_child_blocked_by_a_failed_parent_is_listed(flow: Session, sound: Sound) -> None:
     parent = flow.enqueue("q")
     child = after(flow, parent, queue="other")
     fail_one(flow, parent)
@@ -304,7 +304,7 @@ def test_d08_a_failed_parent_never_leaves_a_child_unseen(flow: Session, sound: S
     sound()
 
 
-def test_d08_a_failed_parent_is_told_of_at_once(flow: Session) -> None:
+def test_a_failed_parent_is_reported_at_once(flow: Session) -> None:
     """Though another one is watched, that still runs."""
     failing, running = flow.enqueue("q"), flow.enqueue("q")
     waiting = after(flow, failing, running)
@@ -370,7 +370,7 @@ SETTLES = {"completes", "is skipped"}
 
 
 @pytest.mark.parametrize("end", ENDS)
-def test_d09_every_end_of_a_parent(flow: Session, sound: Sound, end: str) -> None:
+def test_every_parent_outcome_with_every_on_failed(flow: Session, sound: Sound, end: str) -> None:
     parent = flow.enqueue("q")
     children = {
         how: after(flow, parent, queue="other", on_failed=how) for how in ("wait", "cancel", "run")
@@ -393,7 +393,7 @@ def test_d09_every_end_of_a_parent(flow: Session, sound: Sound, end: str) -> Non
         sound()
 
 
-def test_d09_a_chain_is_cancelled_to_its_end(flow: Session, sound: Sound) -> None:
+def test_cancellation_follows_a_whole_chain(flow: Session, sound: Sound) -> None:
     """Level by level, one a claim: a chain of any length is never one transaction."""
     chain = [flow.enqueue("q")]
     for _ in range(5):
@@ -405,7 +405,7 @@ def test_d09_a_chain_is_cancelled_to_its_end(flow: Session, sound: Sound) -> Non
     sound()
 
 
-def test_d10_a_retry_is_no_end(flow: Session, clock: Clock) -> None:
+def test_a_parent_awaiting_retry_has_not_finished(flow: Session, clock: Clock) -> None:
     flow.rows("select pgbaton.update_queue('q', max_attempts => 3)")
     parent = flow.enqueue("q")
     children = [after(flow, parent, on_failed=how) for how in ("wait", "cancel", "run")]
@@ -419,7 +419,7 @@ def test_d10_a_retry_is_no_end(flow: Session, clock: Clock) -> None:
     assert sorted(run_one_of[1:]) == children
 
 
-def test_d11_a_failed_parent_that_is_retried(flow: Session) -> None:
+def test_retrying_a_failed_parent_unblocks_its_child(flow: Session) -> None:
     """What waits goes on; what was cancelled, or has run, stays so and runs no second time."""
     parent = flow.enqueue("q")
     children = {how: after(flow, parent, on_failed=how) for how in ("wait", "cancel", "run")}
@@ -430,7 +430,7 @@ def test_d11_a_failed_parent_that_is_retried(flow: Session) -> None:
     assert state(flow, children["cancel"]) == "unscheduled"
 
 
-def test_d11_a_late_completion_counts(flow: Session) -> None:
+def test_a_late_completion_counts(flow: Session) -> None:
     parent = flow.enqueue("q")
     child = after(flow, parent)
     claimed = flow.claim("q")
@@ -444,7 +444,7 @@ def test_d11_a_late_completion_counts(flow: Session) -> None:
 # Groups -----------------------------------------------------------------------------------------
 
 
-def test_d12_nothing_to_wait_for(flow: Session) -> None:
+def test_a_job_without_parents_is_claimable_at_once(flow: Session) -> None:
     run_one(flow, after(flow))
     flow.rows("""select pgbaton.enqueue_jobs('q', '[{"after": [], "after_ordinals": []}]')""")
     assert len(run_all(flow)) == 1
@@ -459,7 +459,7 @@ def enqueue_flow(db: Session, *jobs: dict[str, Any], queue: str = "q") -> list[i
     return [row[0] for row in rows]
 
 
-def test_d13_a_flow_comes_as_a_whole(flow: Session, open_session: Open, sound: Sound) -> None:
+def test_a_workflow_is_enqueued_atomically(flow: Session, open_session: Open, sound: Sound) -> None:
     """In one transaction: nobody sees a part of it."""
     producer = open_session()
     producer.begin()
@@ -470,7 +470,7 @@ def test_d13_a_flow_comes_as_a_whole(flow: Session, open_session: Open, sound: S
     sound()
 
 
-def test_d14_no_job_polls_for_others(flow: Session, open_session: Open) -> None:
+def test_no_job_polls_for_others(flow: Session, open_session: Open) -> None:
     """What begins to wait in a transaction that is undone leaves nothing to look at."""
     enqueue_flow(flow, {}, {"after_ordinals": [1]})
     assert pending_releases(flow.conn) == 0
@@ -483,7 +483,7 @@ def test_d14_no_job_polls_for_others(flow: Session, open_session: Open) -> None:
     assert flow.claim("q") == {}
 
 
-def test_d15_no_circle_can_be_said(flow: Session) -> None:
+def test_cycles_are_refused(flow: Session) -> None:
     """Ids are of jobs that are there, places of jobs that stand before."""
     for wrong in ([1], [2], [0], [-1], [None]):
         jobs = json.dumps([{"after_ordinals": wrong}, {}])
@@ -491,7 +491,7 @@ def test_d15_no_circle_can_be_said(flow: Session) -> None:
     assert stored_jobs(flow.conn) == []
 
 
-def test_d15_a_key_and_its_children_never_wait_in_a_circle(flow: Session, sound: Sound) -> None:
+def test_key_order_and_dependencies_never_form_a_cycle(flow: Session, sound: Sound) -> None:
     """A job of a key stands where its enqueue put it, so all that it waits for came before it."""
     flow.rows("select pgbaton.create_fifo_queue('k')")
     a1 = flow.enqueue("k", "a")
@@ -505,7 +505,7 @@ def test_d15_a_key_and_its_children_never_wait_in_a_circle(flow: Session, sound:
     sound()
 
 
-def test_d16_age_lets_nothing_go(flow: Session, clock: Clock) -> None:
+def test_expiry_releases_no_child(flow: Session, clock: Clock) -> None:
     flow.rows(
         "select pgbaton.update_queue('q', dead_letter_retention => '1 day', retention => '1 day')"
     )
@@ -521,7 +521,7 @@ def test_d16_age_lets_nothing_go(flow: Session, clock: Clock) -> None:
     assert run_all(flow) == [parent, child]
 
 
-def test_d17_a_child_goes_by_the_rules_of_its_queue(flow: Session, sound: Sound) -> None:
+def test_a_child_follows_the_rules_of_its_queue(flow: Session, sound: Sound) -> None:
     """Ten children of one key: one after the other, in the order of their enqueue."""
     flow.rows("select pgbaton.create_fifo_queue('k')")
     parent = flow.enqueue("q")
@@ -538,7 +538,7 @@ def test_d17_a_child_goes_by_the_rules_of_its_queue(flow: Session, sound: Sound)
 
 
 @pytest.mark.parametrize("policy", ["singleton", "stately", "short", "exclusive"])
-def test_d17_a_child_of_any_policy(flow: Session, sound: Sound, policy: LiteralString) -> None:
+def test_a_child_of_any_policy(flow: Session, sound: Sound, policy: LiteralString) -> None:
     flow.rows("select pgbaton.create_queue('p', %s::pgbaton.queue_policy)", policy)
     parent = flow.enqueue("q")
     child = after(flow, parent, queue="p", key="a")
@@ -550,7 +550,7 @@ def test_d17_a_child_of_any_policy(flow: Session, sound: Sound, policy: LiteralS
     sound()
 
 
-def test_d18_a_child_has_attempts_of_its_own(flow: Session, clock: Clock) -> None:
+def test_a_child_has_attempts_of_its_own(flow: Session, clock: Clock) -> None:
     parent = flow.enqueue("q")
     child = after(flow, parent, max_attempts=2)
     run_one(flow, parent)
@@ -562,7 +562,7 @@ def test_d18_a_child_has_attempts_of_its_own(flow: Session, clock: Clock) -> Non
     run_one(flow, child)
 
 
-def test_d19_edges_go_with_their_jobs(flow: Session, clock: Clock) -> None:
+def test_edges_are_deleted_with_their_child(flow: Session, clock: Clock) -> None:
     chain = [flow.enqueue("q")]
     for _ in range(4):
         chain += [after(flow, chain[-1])]
@@ -575,7 +575,7 @@ def test_d19_edges_go_with_their_jobs(flow: Session, clock: Clock) -> None:
     assert flow.one("select count(*) from pgbaton.job_edge") == 0
 
 
-def test_d20_a_flow_is_cancelled(flow: Session, sound: Sound) -> None:
+def test_a_workflow_is_cancelled_by_its_tag(flow: Session, sound: Sound) -> None:
     """By its tag, also what has not started; what runs is asked to stop."""
     running = flow.enqueue("q", tags=["flow 7"])
     others = [after(flow, running, tags=["flow 7"]) for _ in range(3)]
@@ -592,7 +592,7 @@ def test_d20_a_flow_is_cancelled(flow: Session, sound: Sound) -> None:
 # Results, times and numbers ---------------------------------------------------------------------
 
 
-def test_d05_results_of_parents_are_read_by_who_runs_the_child(flow: Session) -> None:
+def test_the_childs_worker_can_read_parent_results(flow: Session) -> None:
     parents = [flow.enqueue("q"), flow.enqueue("other")]
     child = after(flow, *parents)
     for job, queue in zip(parents, ("q", "other"), strict=True):
@@ -608,7 +608,7 @@ def test_d05_results_of_parents_are_read_by_who_runs_the_child(flow: Session) ->
     assert flow.refusal(read, child, token + 1) == "PB004"
 
 
-def test_d17_a_time_of_its_own_counts_as_well(flow: Session, clock: Clock) -> None:
+def test_a_child_also_waits_for_its_run_at(flow: Session, clock: Clock) -> None:
     parent = flow.enqueue("q")
     child = after(flow, parent, delay="1 hour")
     other = after(flow, parent)
@@ -623,14 +623,14 @@ def test_d17_a_time_of_its_own_counts_as_well(flow: Session, clock: Clock) -> No
     assert run_all(flow) == [other]
 
 
-def test_d01_a_hundred_thousand_parents_and_no_more(flow: Session) -> None:
+def test_a_job_has_at_most_100_000_parents(flow: Session) -> None:
     too_many: LiteralString = (
         "select pgbaton.enqueue_job('q', after => array(select generate_series(1, 100001)::bigint))"
     )
     assert flow.refusal(too_many) == "22023"
 
 
-def test_d01_the_last_of_many_parents_costs_what_the_first_does(
+def test_the_last_of_many_parents_costs_what_the_first_does(
     flow: Session, open_session: Open
 ) -> None:
     """In blocks, under a snapshot that nothing that died meanwhile can leave."""

@@ -13,7 +13,9 @@ def drain(db):
 
 @pytest.mark.parametrize("is_concurrent", [False, True])
 @pytest.mark.parametrize("is_direct", [False, True])
-def test_the_parent_runs_first(db, open_session, sound, is_direct, is_concurrent):
+def test_a_retried_parent_runs_before_its_descendant(
+    db, open_session, sound, is_direct, is_concurrent
+):
     db.rows("select pgbaton.create_fifo_queue('q', 'continue', max_attempts => 1)")
     db.rows("select pgbaton.create_queue('side')")
     chain = [db.enqueue("q", "k")]
