@@ -25,6 +25,12 @@ declare
     end;
     v_event_floor constant bigint := pgbaton._event_floor();
     v_overlooked constant text := pgbaton._why_overlooked(job_id, v_event_floor);
+    v_behind constant text := (
+        select 'sequences are behind the stored jobs (' || string_agg(b.sequence::text, ', ')
+            || '), which stops claims and maintenance. Call pgbaton.repair_sequences().'
+        from pgbaton._sequences_behind() as b
+        where v_job.finished_at is null
+    );
     v_causes record;
     v_failure_advice text;
     v_answer text;
@@ -34,6 +40,8 @@ begin
         when v_job.state = 'failed' and v_job.finished_at is null then pgbaton._why_failed(v_span, v_job.queue)
     end;
     v_answer := case
+        when v_behind is not null and v_job.state not in ('active', 'cancelling', 'failed')
+            then format('Job %s cannot be claimed: %s', job_id, v_behind)
         when v_overlooked is not null then v_overlooked
         when v_waits_for_parent is not null then v_waits_for_parent
         when v_job.state = 'active' then format(
@@ -114,6 +122,9 @@ begin
             job_id, greatest(v_job.run_at, v_job.created_at), v_job.queue, v_job.job_type, v_job.tags
         )
     end;
+    if v_job.state in ('active', 'cancelling', 'failed') then
+        v_answer := concat(v_answer, ' Also, ' || v_behind);
+    end if;
     if v_waits_for_parent is not null or v_job.state = 'waiting' then
         v_answer := concat_ws(' ', v_answer, (
             select format('It is also delayed until %s.', t.run_at)
