@@ -35,12 +35,13 @@ begin
     return next;
 
     select 'conflicting schedules', count(*) > 0, coalesce(
-        'Schedules that share a key, so that a job of one can displace the others: '
+        'Schedules that share a key, so that a job of one displaces the others: '
         || pgbaton._first_five(array_agg(c.description))
         || '. Give each its own key, or use a singleton queue, where they take turns.',
         'No schedules displace each other.'
     ) into check_name, is_warn, detail
-    from pgbaton._schedule_conflicts(at, queue_ids) as c;
+    from pgbaton._schedule_conflicts(at, queue_ids) as c
+    where pgbaton._schedules_collide(c.names);
     return next;
 end;
 $$;

@@ -39,11 +39,26 @@ def test_what_counts_as_a_conflict(client):
         ("@daily", {}, "warn"),
         ("@daily", {"singleton_key": "own"}, "ok"),
         ("@hourly", {}, "ok"),
+        ("30 * * * *", {"payload": 2}, "ok"),
         ("@hourly", {"payload": 2}, "warn"),
     ]:
         client.create_schedule("b", "q", cron, **job)
         assert check(client).status == status, (cron, job)
     client.pause_schedule("b", True)
+    assert check(client).status == "ok"
+
+
+def test_different_times_conflict_only_once_a_run_is_left_out(client):
+    client.create_queue("q", policy="exclusive")
+    client.create_schedule("a", "q", "0 1 1 1 *", job_type="a")
+    client.create_schedule("b", "q", "0 2 1 1 *", job_type="b")
+    slow = client.run_schedule("a")
+    assert check(client).status == "ok"
+    assert client.run_schedule("b") == slow
+    client.cancel_jobs(job_ids=[slow])
+    client.cancel_jobs(job_ids=[client.run_schedule("a")])
+    assert check(client).status == "warn"
+    client.run_schedule("b")
     assert check(client).status == "ok"
 
 
