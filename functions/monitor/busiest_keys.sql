@@ -19,7 +19,7 @@ begin
     return query
     select c.singleton_key, greatest(w.jobs, case when w.jobs >= v_cap then c.jobs::bigint end), h.lo, h.state
     from (
-        select s.singleton_key, sum(s.jobs) as jobs from pgbaton._span_sample() as s
+        select s.singleton_key, sum(s.jobs) as jobs from pgbaton._sampled_spans() as s
         where s.queue_id = v_queue.id and s.state = 'waiting'
         group by s.singleton_key
         order by 2 desc, 1

@@ -2,9 +2,7 @@
 -- number of blocked keys, the longest block and the highest retry count. Reads only live jobs, so unlike queue_stats
 -- its cost does not grow with history.
 -- most: caps each count in each queue, and the rows read for it, at 1 to 1,000,000. A count that reaches the cap is a
--- lower bound. Of the delayed jobs (scheduled, retrying, recovered), only the earliest across all returned queues are
--- then counted, and max_retry_count covers only the jobs that were read. Leased jobs are always counted in full.
--- To find a queue's delayed jobs, it passes the index entries of other queues' jobs that are due earlier.
+-- lower bound, and max_retry_count covers only the jobs that were read. Leased jobs are always counted in full.
 -- Raises PB001 or 22023.
 create or replace function pgbaton.live_stats(queue text default null, most integer default null)
 returns setof pgbaton.live_stat

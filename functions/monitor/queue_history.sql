@@ -32,13 +32,13 @@ begin
             max(s.sampled_at) as at, max(s.counted_at) as counted_at, max(s.enqueued) as enqueued,
             max(s.completed) as completed, max(s.failed_attempts) as failed_attempts, max(s.backlog) as backlog,
             max(s.dead_letters) as dead_letters, max(s.timed_jobs) as timed_jobs, max(s.wait_seconds) as wait_seconds,
-            max(s.run_seconds) as run_seconds
+            max(s.run_seconds) as run_seconds, max(s.oldest_ready_seconds) as oldest_ready_seconds
         from pgbaton.queue_sample as s
         where s.queue_id = v_queue.id and s.sampled_at between v_now - interval '1 day' and v_now
         group by date_bin(step, s.sampled_at, 'epoch')
     ), changes as (
         select
-            s.at, s.backlog, s.dead_letters,
+            s.at, s.backlog, s.dead_letters, s.oldest_ready_seconds,
             nullif(greatest(date_part('epoch', s.counted_at - lag(s.counted_at) over w), 0), 0) as seconds,
             s.enqueued - lag(s.enqueued) over w as enqueued,
             s.completed - lag(s.completed) over w as completed,
@@ -51,7 +51,7 @@ begin
     )
     select
         c.at, c.enqueued / c.seconds, c.completed / c.seconds, c.failed_attempts / c.seconds, c.backlog, c.dead_letters,
-        c.wait_seconds / c.timed_jobs, c.run_seconds / c.timed_jobs
+        c.wait_seconds / c.timed_jobs, c.run_seconds / c.timed_jobs, c.oldest_ready_seconds
     from changes as c
     where c.at >= v_now - period
     order by c.at;

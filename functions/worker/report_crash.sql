@@ -1,7 +1,8 @@
 -- For the supervisor of a worker process that has died: takes the jobs of the workers that ran in it, and returns how
 -- many they held. A single job is taken as the cause: it loses the attempt, and fails with error_message if that was
 -- its last. Several jobs go back to their places without losing an attempt, so the supervisor must then run jobs one at
--- a time to find the cause. The audit log gets a row for each queue in which they held jobs.
+-- a time to find the cause. The audit log gets a row for each queue in which they held jobs; a call that finds
+-- none changes nothing, so it can be repeated.
 -- Raises PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.report_crash(worker_ids text[], error_message text)
 returns integer

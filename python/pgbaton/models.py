@@ -592,6 +592,8 @@ class QueueHistoryPoint:
     dead_letters: int
     mean_wait_seconds: float | None
     mean_run_seconds: float | None
+    oldest_ready_seconds: float | None = None
+    """The age of the next job, 0 if none was ready. None in samples of earlier versions."""
 
 
 @dataclass(frozen=True, slots=True)

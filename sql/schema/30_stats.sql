@@ -70,6 +70,7 @@ create table pgbaton.queue_sample (
     run_seconds double precision not null,
     live_jobs bigint,
     last_job_id bigint,
+    oldest_ready_seconds double precision,
     constraint queue_sample_pkey primary key (queue_id, minute)
 );
 comment on table pgbaton.queue_sample is
@@ -88,6 +89,7 @@ comment on column pgbaton.queue_sample.wait_seconds is 'Their total time from be
 comment on column pgbaton.queue_sample.run_seconds is 'Their total time from the last claim to finishing.';
 comment on column pgbaton.queue_sample.live_jobs is 'All live jobs; null if there were too many to count.';
 comment on column pgbaton.queue_sample.last_job_id is 'The value of job_id_seq.';
+comment on column pgbaton.queue_sample.oldest_ready_seconds is 'Age of the next job; 0 if none is ready.';
 
 -- No foreign key: a concurrent drop_queue would make maintenance fail.
 create table pgbaton.key_block (
@@ -201,11 +203,13 @@ create type pgbaton.queue_history_point as (
     backlog bigint,
     dead_letters bigint,
     mean_wait_seconds double precision,
-    mean_run_seconds double precision
+    mean_run_seconds double precision,
+    oldest_ready_seconds double precision
 );
 comment on type pgbaton.queue_history_point is
 'One step of a queue''s history. Rates are jobs, or failed attempts, per second since the previous point; the means are
-of the jobs that finished in that time. backlog and dead_letters are the highest samples of the step.';
+of the jobs that finished in that time. backlog, dead_letters and oldest_ready_seconds (the age of the next job, or 0)
+are the highest samples of the step.';
 
 create type pgbaton.retry_cause as (
     queue text,

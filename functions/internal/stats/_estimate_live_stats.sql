@@ -1,4 +1,4 @@
--- The rows of live_stats for these queues (null: all). Counts that reach cap are estimated from _span_sample.
+-- The rows of live_stats for these queues (null: all). Counts that reach cap are estimated from _sampled_spans.
 create or replace function pgbaton._estimate_live_stats(queue_ids integer[], cap integer)
 returns setof pgbaton.live_stat
 language plpgsql stable
@@ -18,17 +18,17 @@ begin
             sum(s.jobs) filter (where s.state = 'unknown_retry') as recovered,
             sum(s.jobs) filter (where s.state = 'failed') as dlq,
             sum(s.jobs) filter (where s.state in ('failed', 'retry') and s.held_key is not null) as blocked_keys
-        from pgbaton._span_sample() as s
+        from pgbaton._sampled_spans() as s
         group by s.queue_id
     )
     select
         l.queue, l.policy, l.is_paused,
         greatest(l.pending, case when l.pending = cap then e.pending::bigint end),
-        greatest(l.scheduled, case when sum(t.jobs) over () >= cap then e.scheduled::bigint end),
+        greatest(l.scheduled, case when l.scheduled = cap then e.scheduled::bigint end),
         greatest(l.waiting, case when l.waiting = cap then e.waiting::bigint end),
         l.processing,
-        greatest(l.retrying, case when sum(t.jobs) over () >= cap then e.retrying::bigint end),
-        greatest(l.recovered, case when sum(t.jobs) over () >= cap then e.recovered::bigint end),
+        greatest(l.retrying, case when l.retrying = cap then e.retrying::bigint end),
+        greatest(l.recovered, case when l.recovered = cap then e.recovered::bigint end),
         greatest(l.dlq, case when l.dlq = cap then e.dlq::bigint end),
         l.oldest_ready_age,
         greatest(l.blocked_keys, case when l.blocked_keys = cap then e.blocked_keys::bigint end),
@@ -39,8 +39,6 @@ begin
         array(select n.queue_id from estimated as n where n.waiting >= 4 * cap and n.waiting_spans >= 2000)
     ) as l
     inner join pgbaton.queue as q on q.name = l.queue
-    -- All queues share the cap on jobs that wait for a time.
-    cross join lateral (select l.scheduled + l.retrying + l.recovered as jobs) as t
     left join estimated as e on e.queue_id = q.id
     order by l.queue;
 end;

@@ -11,20 +11,9 @@ set jit = off
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();
-    v_first_id constant integer := (select coalesce(min(i.id), 0) from unnest(queue_ids) as i (id));
-    v_last_id constant integer := (select coalesce(max(i.id), 2147483647) from unnest(queue_ids) as i (id));
 begin
     return query
-    with timed as (
-        select s.queue_id, s.state, s.hi - s.lo + 1 as jobs, s.changed_at, s.attempt, s.held_key
-        from only pgbaton.span as s
-        where not s.ready and s.state in ('pending', 'retry', 'unknown_retry', 'failed') and s.run_at is not null
-            -- The index tests a range itself, so the rows of other queues are not fetched.
-            and s.queue_id between v_first_id and v_last_id
-            and (_live_stats_up_to.queue_ids is null or s.queue_id = any (_live_stats_up_to.queue_ids))
-        order by s.run_at, s.queue_id
-        limit most
-    ), held as (
+    with held as (
         select s.queue_id, sum(s.hi - s.lo + 1)::bigint as jobs from pgbaton.held_span as s group by s.queue_id
     )
     select
@@ -81,8 +70,10 @@ begin
             count(*) filter (where s.state = 'retry' and s.held_key is not null) as keys,
             min(s.changed_at) filter (where s.state = 'retry' and s.held_key is not null) as since,
             max(s.attempt) filter (where s.state = 'retry' and s.held_key is not null) as retries
-        from timed as s
-        where s.queue_id = q.id
+        from (
+            select d.state, d.hi - d.lo + 1 as jobs, d.changed_at, d.attempt, d.held_key
+            from pgbaton._delayed_spans(q.id, '{pending,retry,unknown_retry}', most) as d
+        ) as s
     ) as t
     left join lateral (
         select k.created_at

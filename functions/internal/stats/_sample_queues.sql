@@ -30,11 +30,11 @@ begin
     v_last_job_id := pgbaton._sequence_value('pgbaton.job_id_seq');
     insert into pgbaton.queue_sample (
         queue_id, minute, sampled_at, counted_at, enqueued, completed, failed_attempts, backlog, dead_letters,
-        timed_jobs, wait_seconds, run_seconds, live_jobs, last_job_id
+        timed_jobs, wait_seconds, run_seconds, live_jobs, last_job_id, oldest_ready_seconds
     )
     with live as materialized (
         select
-            q.id, l.pending + l.waiting + l.retrying + l.recovered as backlog, l.dlq,
+            q.id, l.pending + l.waiting + l.retrying + l.recovered as backlog, l.dlq, l.oldest_ready_age,
             -- Jobs that have finished since v_now belong to the next sample, so they count as live.
             case when t.jobs < v_max_live then t.jobs + coalesce(f.finished, 0) end as jobs,
             pgbaton._last_sample(q.id, v_minute, v_now) as before
@@ -77,14 +77,15 @@ begin
         coalesce((l.before).timed_jobs, 0) + coalesce(c.timed_jobs, 0),
         coalesce((l.before).wait_seconds, 0) + coalesce(c.wait_seconds, 0),
         coalesce((l.before).run_seconds, 0) + greatest(c.run_seconds, 0),
-        l.jobs, v_last_job_id
+        l.jobs, v_last_job_id, greatest(date_part('epoch', l.oldest_ready_age), 0)
     from live as l
     left join changes as c on c.id = l.id
     on conflict on constraint queue_sample_pkey do update
     set sampled_at = excluded.sampled_at, counted_at = excluded.counted_at, enqueued = excluded.enqueued,
         completed = excluded.completed, failed_attempts = excluded.failed_attempts, backlog = excluded.backlog,
         dead_letters = excluded.dead_letters, timed_jobs = excluded.timed_jobs, wait_seconds = excluded.wait_seconds,
-        run_seconds = excluded.run_seconds, live_jobs = excluded.live_jobs, last_job_id = excluded.last_job_id;
+        run_seconds = excluded.run_seconds, live_jobs = excluded.live_jobs, last_job_id = excluded.last_job_id,
+        oldest_ready_seconds = excluded.oldest_ready_seconds;
     get diagnostics v_count = row_count;
     return v_count;
 end;

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 
-from pgbaton.models import LiveStat, RetryCause
+from pgbaton.models import RetryCause
 
 
 @dataclass(frozen=True)
@@ -13,16 +13,15 @@ class FailingQueue:
     queue: str
     jobs: int
     """Jobs that are being retried."""
-    error: str | None
-    """The latest error of the most common cause, unless the sample has no job of this queue."""
+    error: str
+    """The latest error of the most common cause."""
 
 
-def failing_queues(stats: list[LiveStat], causes: list[RetryCause]) -> list[FailingQueue]:
-    """`stats` lacks the retries that are running, and `causes` is only a sample."""
+def failing_queues(causes: list[RetryCause]) -> list[FailingQueue]:
+    """Sums the rows of `retry_causes`, which come most frequent first, for each queue."""
     jobs: Counter[str] = Counter()
     errors: dict[str, str] = {}
     for cause in causes:
         jobs[cause.queue] += cause.jobs
         errors.setdefault(cause.queue, cause.last_error or cause.cause)
-    jobs |= Counter({live.queue: live.retrying + live.recovered for live in stats})
-    return [FailingQueue(queue, count, errors.get(queue)) for queue, count in jobs.most_common()]
+    return [FailingQueue(queue, count, errors[queue]) for queue, count in jobs.most_common()]

@@ -58,10 +58,10 @@ def doctor(
 
 def _failing_attempts(client: Client) -> Iterator[str]:
     with suppress(psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
-        for found in failing_queues(client.estimate_live_stats(), client.retry_causes()):
+        for found in failing_queues(client.retry_causes()):
             jobs = "1 job" if found.jobs == 1 else f"{found.jobs:,} jobs"
-            cause = f"; most common error: {one_line(found.error, 200)}" if found.error else ""
-            yield f"attempts are failing in queue {found.queue}: {jobs} retrying{cause}"
+            cause = f"most common error: {one_line(found.error, 200)}"
+            yield f"attempts are failing in queue {found.queue}: {jobs} retrying; {cause}"
 
 
 def health_table(checks: list[HealthCheck]) -> Table:

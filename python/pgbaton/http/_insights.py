@@ -25,12 +25,13 @@ PERIODS = {
 # One statement, since there may be thousands of queues.
 THROUGHPUT = """
     select q.name, array_agg(
-        array[date_part('epoch', h.at), h.enqueue_rate, h.completion_rate] order by h.at
+        array[date_part('epoch', h.at), h.enqueue_rate, h.completion_rate, h.oldest_ready_seconds]
+        order by h.at
     )
     from pgbaton.granted_queues() as q (name)
     cross join pgbaton.queue_history(q.name) as h
     group by q.name
-    having max(h.enqueue_rate + h.completion_rate) > 0
+    having max(h.enqueue_rate + h.completion_rate) > 0 or max(h.oldest_ready_seconds) > 0
 """
 
 
@@ -87,7 +88,7 @@ async def overview(request: Request) -> Response:
 
 
 async def throughput(request: Request) -> Response:
-    """GET /ui/throughput: the last hour's rates of each queue that had any, for the home page."""
+    """GET /ui/throughput: the last hour's rates and ages of each queue that was not idle."""
     state = state_of(request)
     async with state.gateway.clients.pool_of(state.caller).connection() as connection:
         cursor = await connection.execute(THROUGHPUT)

@@ -57,3 +57,10 @@ def test_doctor_notes_failing_attempts_without_changing_its_exit_code(run, clien
     assert done.exit_code == (0 if is_well else 3)
     client.cancel_jobs(job_ids=ids)
     assert run("doctor").stderr == ""
+
+
+def test_doctor_does_not_call_a_snooze_a_failure(run, client):
+    client.enqueue_job("mail")
+    [job] = client.claim_job_batch("w", ["mail"])
+    client.release_jobs([job.id], job.lease_token, "1 hour")
+    assert run("doctor").stderr == ""

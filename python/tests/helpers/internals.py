@@ -174,16 +174,17 @@ def age_periodic_task(conn, task: str) -> None:
     )
 
 
-def add_past_sample(conn, queue: str, minutes_ago: int, **counters: int) -> None:
+def add_past_sample(conn, queue: str, minutes_ago: int, age: int = 0, **counters: int) -> None:
     """Adds a sample to the history of a queue. All of its counters must be given."""
     conn.execute(
         "insert into pgbaton.queue_sample"
         " select q.id, -%(ago)s, t.at, t.at, %(enqueued)s, %(completed)s, %(failed_attempts)s,"
-        " %(backlog)s, %(dead_letters)s, %(timed_jobs)s, %(wait_seconds)s, %(run_seconds)s"
+        " %(backlog)s, %(dead_letters)s, %(timed_jobs)s, %(wait_seconds)s, %(run_seconds)s,"
+        " null, null, %(age)s"
         " from pgbaton.queue as q,"
         " lateral (select now() - %(ago)s * interval '1 minute' as at) as t"
         " where q.name = %(queue)s",
-        {"queue": queue, "ago": minutes_ago, **counters},
+        {"queue": queue, "ago": minutes_ago, "age": age, **counters},
     )
 
 

@@ -85,13 +85,13 @@ class InsightCalls(Caller):
         )
 
     def retry_causes(self, queue: str | None = None) -> list[RetryCause]:
-        """Why attempts are failing: a sample of the jobs that are being retried, by cause.
+        """Why attempts are failing: the jobs that are being retried after a failure, by cause.
 
         Args:
             queue (str): only this queue; default all.
 
         Returns:
-            list[RetryCause]: the most frequent first.
+            list[RetryCause]: the most frequent first; large counts are estimates.
 
         Raises:
             UnknownQueue: there is no such queue.
@@ -129,7 +129,7 @@ class InsightCalls(Caller):
         return self._rows(LiveStat, "estimate_live_stats", {}, queue=text(queue))
 
     def sample_queues(self) -> int:
-        """Records this minute's samples for `queue_history`, as `run_maintenance` does.
+        """Records this minute's samples for `queue_history`, and refreshes `job_totals`.
 
         Returns:
             int: how many queues were sampled; those that have this minute's sample are skipped.

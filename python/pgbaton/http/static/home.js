@@ -14,7 +14,7 @@ const DOING = ["pending", "scheduled", "waiting", "processing", "retrying", "dlq
 
 const ages = new Map(); // queue → [[second, age]]
 const counts = new Map(); // queue → [[second, enqueued, completed]]
-let sampled = new Map(); // queue → [[second, enqueue rate, completion rate]], from the database
+let sampled = new Map(); // queue → [[second, enqueue rate, completion rate, age]], from the database
 let earliest = Infinity;
 let latest = []; // the queues as they were last seen
 let limits = null; // queue → its limits, of those that have some; null: they cannot be seen
@@ -78,6 +78,14 @@ function allRates(queue, column) {
     [points[n - 1] ?? point, point].map(([at]) => [at, point[column]])
   ));
   return [...earlier.filter(([at, value]) => value !== null && at > from && at < to), ...own];
+}
+
+// The ages that the gateway saw, preceded by the sampled ones.
+function allAges(queue) {
+  const own = ages.get(queue) ?? [];
+  const [from, to] = [now() / 1000 - WINDOW, own[0]?.[0] ?? Infinity];
+  const earlier = (sampled.get(queue) ?? []).map(([at, , , age]) => [at, age]);
+  return [...earlier.filter(([at, age]) => age !== null && at > from && at < to), ...own];
 }
 
 // Charts ---------------------------------------------------------------------------------------
@@ -145,7 +153,7 @@ function updateQueue(row, queue) {
   const [nowIn, nowOut] = [into.at(-1)?.[1] ?? null, out.at(-1)?.[1] ?? null];
   $("svg", rateCell).setAttribute("aria-label", `${rate(nowIn)} enqueued, ${rate(nowOut)} completed`);
   figures($(".figure", rateCell), [["in", rate(nowIn)], ["out", rate(nowOut)]]);
-  draw($("svg", ageCell), [["age", ages.get(queue.queue) ?? []]]);
+  draw($("svg", ageCell), [["age", allAges(queue.queue)]]);
   const age = queue.oldest_ready_age === null ? "–" : duration(queue.oldest_ready_age);
   $("svg", ageCell).setAttribute("aria-label", `the next job is ${age} old`);
   figures($(".figure", ageCell), [["age", age]]);
@@ -218,6 +226,10 @@ function troubles(picture) {
   return [...checks.map(said), ...latest.map((queue) => troubleOf(queue, failing.get(queue.queue))).filter(Boolean)].sort((one, other) => other.weight - one.weight);
 }
 
+export function failingText({ jobs, error }) {
+  return `attempts are failing, ${manyCounted(jobs, "job")} retrying · most common error: ${error.replace(/^(.{200}).+/su, "$1…")}`;
+}
+
 function troubleOf(queue, failing) {
   const name = encodeURIComponent(queue.queue);
   const parts = [];
@@ -233,8 +245,7 @@ function troubleOf(queue, failing) {
   const line = queue.pending + queue.scheduled + queue.waiting + queue.retrying + queue.recovered;
   if (queue.is_paused && line > 0) parts.push(`paused, and ${manyCounted(line, "job")} waiting`);
   if (failing) {
-    parts.push(`attempts are failing, ${manyCounted(failing.jobs, "job")} retrying`);
-    if (failing.error) parts.push(`most common error: ${failing.error.replace(/^(.{200}).+/su, "$1…")}`);
+    parts.push(failingText(failing));
     links.push(["Retrying jobs", `?queue=${name}&state=retry,unknown_retry#jobs`]);
   }
   if (parts.length === 0) return null;

@@ -2,7 +2,7 @@
 import { $, counted, duration, el, jobLink, keepRows, keyLink, note, number, rate, setText, setTime, stateBadge, turns } from "./dom.js";
 import { askJson } from "./gateway.js";
 import { timeChart } from "./charts.js";
-import { offerActions } from "./home.js";
+import { failingText, offerActions } from "./home.js";
 import { limitWords } from "./limits.js";
 import { groupName } from "./states.js";
 
@@ -45,6 +45,7 @@ export function openQueue(name) {
   )), el("li", {}, el("a", { href: `#blocked/${encodeURIComponent(queue)}` }, el("b"), " blocked keys")));
   $("#queue-actions").replaceChildren();
   setText($("#queue-summary"), "");
+  $("#queue-failing").hidden = true;
   delete $("#queue-actions").dataset.offered;
   showCounts();
   return loadQueue();
@@ -64,6 +65,9 @@ function showCounts() {
   $("#queue-counts").querySelectorAll("b").forEach((where, n) => setText(where, counted(counts[n])));
   const limit = picture.limits.rows?.find((row) => row.queue === queue);
   setText($("#queue-summary"), [live.policy, live.is_paused && "paused", ...limitWords(limit)].filter(Boolean).join(" · "));
+  const failing = picture.failing?.find((row) => row.queue === queue);
+  $("#queue-failing").hidden = failing === undefined;
+  if (failing) setText($("#queue-failing"), failingText(failing));
   offerActions($("#queue-actions"), live);
 }
 

@@ -282,17 +282,29 @@ def test_home_shows_failing_attempts_and_their_most_common_error(page, client, q
     expect(line).to_have_count(0)
 
 
+def test_a_queue_shows_why_its_attempts_fail(page, client, queue):
+    client.enqueue_job(queue)
+    [job] = client.claim_job_batch("w", [queue])
+    client.fail_job(job.id, MARKUP, job.lease_token)
+    row(page, "queues", queue).get_by_role("link", name=queue).click()
+    expect(page.locator("#queue-failing")).to_be_visible()
+    expect(page.locator("#queue-failing")).to_contain_text(f"most common error: {MARKUP}")
+    client.cancel_jobs(job_ids=[job.id])
+    expect(page.locator("#queue-failing")).to_be_hidden()
+
+
 def test_home_shows_throughput_from_before_the_gateway(page, gateway_dsn, queue):
     with psycopg.connect(gateway_dsn) as conn:
         for n in (10, 11, 12):
             add_past_sample(
                 conn, queue, minutes_ago=n, enqueued=-600 * n, completed=-300 * n,
                 failed_attempts=0, backlog=0, dead_letters=0, timed_jobs=0, wait_seconds=0,
-                run_seconds=0,
+                run_seconds=0, age=n,
             )  # fmt: skip
     page.reload()
     line = row(page, "queues", queue)
     expect(line.locator("path.in")).to_have_attribute("d", re.compile(r",2\.00L"))
+    expect(line.locator("path.age")).to_have_attribute("d", re.compile(r",2\.00L"))
     line.get_by_role("link", name=queue).click()
     expect(page.locator("#queue-counts li").first).to_have_text("0 ready")
     expect(page.locator("#queue-counts li").nth(1)).to_have_text("0 scheduled")
