@@ -71,9 +71,8 @@ def simulate_an_hour(conn: psycopg.Connection[Any]) -> int:
     client.create_queue("reports")
     client.create_fifo_queue("orders", max_attempts=3, retry_backoff=False, retry_delay="2 minutes")
     for minute in range(60):
-        conn.execute("select pg_stat_force_next_flush()")  # statistics lag behind this clock
         go_to(minute)
-        client.sample_queues()
+        client.run_maintenance()
         count = int(70 + 35 * math.sin(minute / 6))
         keys = [f"order {1000 + 100 * minute + n}" for n in range(count)]
         client.enqueue_batch("orders", [{"amount": 49.9}] * count, keys, job_type="order.created")
