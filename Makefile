@@ -171,6 +171,7 @@ docs: $(VENV)/.docs ## write the generated pages of docs/, build the site in bui
 	$(PY) python/docs/states.py
 	$(PY) python/docs/tables_picture.py
 	$(PY) python/docs/idea_picture.py
+	$(PY) python/docs/workers_picture.py
 	NO_MKDOCS_2_WARNING=1 $(PY) -m mkdocs build --strict
 
 dist: $(VENV)/.dev ### make wheel, sdist and the archive for PGXN in dist/, and look at them

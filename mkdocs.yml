@@ -4,12 +4,21 @@ site_description: A job queue inside PostgreSQL, for work that must stay in orde
 docs_dir: docs
 site_dir: build/site
 use_directory_urls: false
-not_in_nav: license.md
+# Pages for contributors are built, so that links to them work, but are not part of the manual.
+not_in_nav: |
+  architecture.md
+  conduct.md
+  contributing.md
+  dependencies.md
+  design-notes.md
+  license.md
+  release.md
+  security.md
 hooks: [python/docs/site_pages.py]
 theme:
   name: material
   font: false
-  features: [content.code.copy, navigation.indexes, navigation.sections, navigation.top, toc.follow]
+  features: [content.code.copy, navigation.footer, navigation.top, toc.follow]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
@@ -25,6 +34,7 @@ extra_css: [site.css]
 plugins:
   - search
 markdown_extensions:
+  - admonition
   - attr_list
   - pymdownx.highlight: { pygments_lang_class: true }
   - pymdownx.superfences
@@ -37,33 +47,25 @@ validation:
   anchors: warn
 nav:
   - Home: index.md
-  - Getting started:
+  - Start:
       - installation.md
       - quickstart.md
       - concepts.md
       - tutorial.md
-      - webhooks.md
-      - comparison.md
-      - migrating.md
-  - Python:
-      - python.md
+  - Guides:
+      - ordering.md
       - tasks.md
       - task-arguments.md
       - worker.md
       - hooks.md
-      - codecs.md
-      - streams.md
-      - custom-workers.md
-      - testing.md
-  - Features:
-      - policies.md
       - retries.md
+      - batches.md
       - schedules.md
-      - results.md
       - deduplication.md
       - workflows.md
       - limits.md
-      - key-batches.md
+      - testing.md
+      - webhooks.md
       - recipes.md
   - Spark:
       - Quick start: spark-quickstart.md
@@ -77,50 +79,32 @@ nav:
       - spark-jdbc.md
       - spark-clusters.md
   - Integrations:
+      - python.md
       - django.md
-      - fastapi.md
-      - flask.md
       - sqlalchemy.md
       - http.md
       - languages.md
+      - protocol.md
   - Production:
       - operations.md
       - deployment.md
       - roles.md
       - maintenance.md
-      - backups.md
       - upgrading.md
-      - tuning.md
+      - backups.md
       - scale.md
-  - Monitoring:
-      - troubleshooting.md
+      - monitoring.md
       - dashboard.md
-      - operator-tasks.md
       - finding-jobs.md
-      - health.md
-      - metrics.md
-      - observability.md
+      - troubleshooting.md
   - Reference:
-      - SQL functions: reference.md
-      - cli.md
+      - reference.md
       - python-reference.md
-      - python-results.md
-      - protocol.md
+      - cli.md
       - states.md
       - errors.md
-      - size-limits.md
-      - glossary.md
-  - Design:
+  - Background:
       - guarantees.md
       - performance.md
-      - longevity.md
-      - design-notes.md
-  - Project:
-      - Architecture: architecture.md
-      - Contributing: contributing.md
-      - Supported versions: support.md
-      - Dependencies: dependencies.md
-      - Releasing: release.md
-      - Security: security.md
-      - Code of conduct: conduct.md
-  - Changes: changelog.md
+      - comparison.md
+  - Changelog: changelog.md

@@ -57,11 +57,17 @@ def place_order(session: Session, email: str) -> Order:
 
 
 def setup() -> None:
-    """Once, and after each upgrade of pgbaton `pgbaton upgrade`."""
+    """Creates pgbaton's schema, the application's tables and the queue."""
     install(DATABASE_URL)
     Base.metadata.create_all(engine)
     with Client(DATABASE_URL) as client:
         client.create_queue("mail")
+
+
+def run_worker() -> None:
+    worker = Worker(DATABASE_URL)
+    worker.add(confirm)
+    worker.run()
 
 
 def main() -> None:
@@ -72,9 +78,7 @@ def main() -> None:
             with sessions.begin() as session:
                 print(f"order {place_order(session, email).id}")
         case ["worker"]:
-            worker = Worker(DATABASE_URL)
-            worker.add(confirm)
-            worker.run()
+            run_worker()
         case _:
             sys.exit(__doc__)
 

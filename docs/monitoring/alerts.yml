@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: rule_files in prometheus.yml. What to do is in docs/metrics.md.
+# Alert rules for Prometheus: rule_files in prometheus.yml. What to do is in docs/monitoring.md.
 groups:
   - name: pgbaton
     rules:

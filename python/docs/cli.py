@@ -46,7 +46,7 @@ def described(command: Callable[..., None], program: str, level: str = "###") ->
         if name not in LEFT_OUT
     ]
     if rows:
-        yield "\n".join(["| | |", "|---|---|", *rows]) + "\n"
+        yield "\n".join(["| Parameter | Meaning |", "|---|---|", *rows]) + "\n"
 
 
 def row(name: str, parameter: inspect.Parameter, hint: Any) -> str:

@@ -1,4 +1,4 @@
-"""A hook of mkdocs: pages of the site that are kept elsewhere."""
+"""A hook of mkdocs: pages of the site that are kept elsewhere, and boxes."""
 
 from __future__ import annotations
 
@@ -25,6 +25,19 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
     for source, name in PAGES.items():
         text = (ROOT / source).read_text("utf-8")
         files.append(File.generated(config, name, content=with_links_of_the_site(text)))
+
+
+def on_page_markdown(markdown: str, **_: object) -> str:
+    """Turns the quotes that GitHub shows as boxes into admonitions, and drops a leading comment.
+
+    MkDocs takes a page's title from its heading only if nothing precedes it.
+    """
+
+    def box(match: re.Match[str]) -> str:
+        return f"!!! {match[1].lower()}\n" + re.sub(r"(?m)^> ?", "    ", match[2])
+
+    markdown = re.sub(r"\A<!--.*-->\n+", "", markdown)
+    return re.sub(r"(?m)^> \[!(NOTE|WARNING)\]\n((?:>.*\n?)+)", box, markdown)
 
 
 def with_links_of_the_site(text: str) -> str:

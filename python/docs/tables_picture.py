@@ -39,7 +39,7 @@ ARROWS = [
     arrow([(720, 60), (630, 60)], "inherits", at=(675, 55)),
     arrow([(720, 130), (630, 95)], "inherits", at=(682, 130)),
     arrow([(555, 113), (555, 200)], "ends", at=(574, 160), dashed=True),
-    arrow([(720, 225), (630, 108)], "the next claim gives the key on", at=(790, 284), dashed=True),
+    arrow([(720, 225), (630, 108)], "the next claim passes the key on", at=(790, 284), dashed=True),
     arrow([(100, 290), (100, 243)], "how far claims got", at=(156, 272)),
 ]
 

@@ -129,10 +129,11 @@ def running(
             program.wait()
 
 
-def commands_of(page: str) -> str:
-    """The lines of all shell blocks of a page."""
+def commands_of(page: str, example: str = "") -> str:
+    """The lines of the shell blocks of a page: all, or those that name an example."""
     text = (ROOT / "docs" / page).read_text("utf-8")
-    return "".join(re.findall(r"```sh\n(.*?)```", text, re.DOTALL))
+    blocks = re.findall(r"```sh\n(.*?)```", text, re.DOTALL)
+    return "".join(block for block in blocks if example in block)
 
 
 def commands_in(example: str) -> str:
@@ -179,7 +180,7 @@ def answers(address: str) -> bool:
 def test_the_sqlalchemy_example_runs(
     follow: Callable[..., Shell], wheel: Path, tmp_path: Path
 ) -> None:
-    shell = follow(commands_of("sqlalchemy.md"), ROOT)
+    shell = follow(commands_of("sqlalchemy.md", "sqlalchemy_app"), ROOT)
     setup, order, work = shell.commands
     shell.run(setup)
     shell.run(setup)  # once more does no harm
@@ -196,7 +197,7 @@ def test_the_sqlalchemy_example_runs(
 
 
 def test_the_fastapi_example_runs(follow: Callable[..., Shell]) -> None:
-    shell = follow(commands_of("fastapi.md"), ROOT)
+    shell = follow(commands_of("sqlalchemy.md", "fastapi_app"), ROOT)
     setup, serve, work = shell.commands
     shell.run(setup)
     port = free_port()
@@ -220,7 +221,7 @@ def test_the_fastapi_example_runs(follow: Callable[..., Shell]) -> None:
 
 
 def test_the_flask_example_runs(follow: Callable[..., Shell]) -> None:
-    shell = follow(commands_of("flask.md"), ROOT)
+    shell = follow(commands_of("sqlalchemy.md", "flask_app"), ROOT)
     setup, serve, work = shell.commands
     shell.run(setup)
     port = free_port()
@@ -280,7 +281,11 @@ def test_the_spark_example(follow: Callable[..., Shell], tmp_path: Path) -> None
 
 @pytest.mark.parametrize("name", ["sqlalchemy", "fastapi", "flask"])
 def test_examples_and_pages_give_the_same_commands(name: str) -> None:
-    page = commands_of(f"{name}.md").replace("examples/", "").replace("cd examples\n", "")
+    page = (
+        commands_of("sqlalchemy.md", f"{name}_app")
+        .replace("examples/", "")
+        .replace("cd examples\n", "")
+    )
     assert page.split() == commands_in(f"{name}_app.py").split()
 
 
@@ -306,12 +311,12 @@ def test_the_tests_of_the_django_project_with_pytest(run: Callable[..., str]) ->
     assert "6 passed" in said, said
 
 
-@pytest.mark.parametrize(
-    "page", ["django.md", "fastapi.md", "flask.md", "sqlalchemy.md", "testing.md"]
-)
+@pytest.mark.parametrize("page", ["django.md", "sqlalchemy.md", "testing.md"])
 def test_the_pages_show_the_examples(page: str) -> None:
     text = (ROOT / "docs" / page).read_text()
     shown = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    if page == "testing.md":
+        del shown[0]  # a file of its own, which pages/test_guide_programs.py runs
     assert shown
     files = [*EXAMPLES.glob("*_app.py"), *SHOP.rglob("*.py")]
     sources = "\n".join(without_indents(file.read_text()) for file in files)

@@ -250,7 +250,7 @@ def labels_by_name(samples: Samples) -> dict[str, set[str]]:
 
 
 def test_the_page_lists_every_metric_with_its_labels(busy: Client) -> None:
-    page = (DOCS / "metrics.md").read_text()
+    page = (DOCS / "monitoring.md").read_text()
     rows = re.findall(r"^\| `(\w+)` \| \w+ \|([\w, ]*)\|", page, re.M)
     listed = {name: set(labels.replace(",", "").split()) for name, labels in rows}
     there: dict[str, set[str]] = defaultdict(set)
@@ -319,7 +319,7 @@ def test_dashboard_and_alerts_query_only_existing_metrics(busy: Client) -> None:
 
 
 def test_every_alert_says_what_to_do() -> None:
-    page = (DOCS / "metrics.md").read_text()
+    page = (DOCS / "monitoring.md").read_text()
     alerts = yaml.safe_load((MONITORING / "alerts.yml").read_text())["groups"][0]["rules"]
     tests = yaml.safe_load((MONITORING / "alerts_test.yml").read_text())["tests"][0]
     names = {rule["alert"] for rule in alerts}

@@ -1,4 +1,4 @@
-"""Task handles, and the examples of docs/results.md, as a role that may only produce."""
+"""Task handles, and the examples of docs/tasks.md, as a role that may only produce."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from psycopg.conninfo import make_conninfo
 
 from pgbaton import AsyncClient, Client, JobNotCompleted, UnknownJob, _assemble, task
 
-PAGE = (_assemble.source_root() / "docs" / "results.md").read_text("utf-8")
+PAGE = (_assemble.source_root() / "docs" / "tasks.md").read_text("utf-8")
 TOKEN = "sixteen characters, ünicode too"  # noqa: S105
 NOW = timedelta(0)
 
@@ -51,7 +51,8 @@ def work(admin, function=next_day):
 
 
 def block(language):
-    return re.search(rf"```{language}\n(.*?)```", PAGE, re.DOTALL)[1]
+    _, section = PAGE.split("## Waiting for results")
+    return re.search(rf"```{language}\n(.*?)```", section, re.DOTALL)[1]
 
 
 def test_a_handle_reads_its_own_job_only(admin, producer):

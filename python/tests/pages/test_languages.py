@@ -262,7 +262,7 @@ def test_the_session_of_the_page(dsn: str) -> None:
 
 def test_the_page_shows_the_programs() -> None:
     shown = re.findall(r"```(js|java)\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)
-    assert [kind for kind, _ in shown] == ["js", "java", "java", "js", "java"]
+    assert [kind for kind, _ in shown] == ["js", "java"]
     for kind, part in shown:
         names = NAMES["node" if kind == "js" else "java"]
         programs = [without_indents((EXAMPLES / name).read_text("utf-8")) for name in names]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib.util
-import re
 import sys
 import threading
 from collections.abc import Iterator
@@ -15,7 +14,6 @@ from types import ModuleType, SimpleNamespace
 from typing import Any
 
 import pytest
-from psql_pages import run, steps
 
 from pgbaton import Client, Fail, Retry, _assemble
 
@@ -24,7 +22,6 @@ pytestmark = pytest.mark.slow
 
 ROOT = _assemble.source_root()
 EXAMPLE = ROOT / "examples" / "ordered_webhooks.py"
-KEYS_OF_MANY = ["ann/order 17", "bob/order 17"]
 PAGE = ROOT / "docs" / "webhooks.md"
 
 
@@ -53,25 +50,9 @@ def test_every_event_arrives_in_order(
     shown = PAGE.read_text("utf-8")
     for name in ("events", "deliveries", "accepted", "given up", "lost", "order violations"):
         assert f"\n{name:17}{figures[name]:4}\n" in shown
-    many, said = run(dsn, steps(PAGE))
-    assert "ERROR" not in many
     with Client(dsn) as client:
-        assert [s.singleton_key for s in client.fifo_stats("webhooks")] == KEYS_OF_MANY
-    assert "order-7 " in said
-    assert "status 422" in said
-    assert "ERROR" not in said
-
-
-def test_the_guide_shows_the_example() -> None:
-    shown = re.findall(r"```python\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)
-    assert len(shown) == 6
-    source = without_indents(EXAMPLE.read_text("utf-8"))
-    for part in shown:
-        assert without_indents(part) in source
-
-
-def without_indents(code: str) -> str:
-    return re.sub(r"^ +", "", code, flags=re.MULTILINE)
+        [dead] = client.list_dead_jobs("billing")
+    assert (dead.singleton_key, dead.error_message) == ("order-7", "status 422")
 
 
 def test_keys_that_keep_nothing_in_order_are_noticed(

@@ -43,10 +43,6 @@ RUN_BY = {
     ("docs/cli.md", "sh"): HERE,
     ("docs/django.md", "python"): "apps/test_example_apps.py",
     ("docs/django.md", "sh"): "apps/test_example_apps.py",
-    ("docs/fastapi.md", "python"): "apps/test_example_apps.py",
-    ("docs/fastapi.md", "sh"): "apps/test_example_apps.py",
-    ("docs/flask.md", "python"): "apps/test_example_apps.py",
-    ("docs/flask.md", "sh"): "apps/test_example_apps.py",
     ("docs/hooks.md", "python"): "worker/test_tasks_docs.py",
     ("docs/http.md", "sh"): HERE,
     ("docs/http.md", "sql"): HERE,
@@ -55,13 +51,11 @@ RUN_BY = {
     ("docs/languages.md", "js"): "pages/test_languages.py",
     ("docs/languages.md", "sh"): "pages/test_languages.py",
     ("docs/protocol.md", "sql"): "pages/test_languages.py",
-    ("docs/metrics.md", "sh"): HERE,
-    ("docs/metrics.md", "python"): HERE,
+    ("docs/monitoring.md", "sh"): HERE,
+    ("docs/monitoring.md", "python"): HERE,
     ("docs/python.md", "python"): "pages/test_python_docs.py",
     ("docs/quickstart.md", "python"): "gateway/test_quickstart.py",
     ("docs/quickstart.md", "sh"): "gateway/test_quickstart.py",
-    ("docs/results.md", "python"): "client/test_results.py",
-    ("docs/results.md", "sql"): "client/test_results.py",
     ("docs/scale.md", "python"): "spark/test_scale.py",
     ("docs/spark.md", "python"): "spark/test_spark_pages.py",
     ("docs/spark-clusters.md", "sh"): "spark/test_submit_recipes.py",
@@ -79,37 +73,33 @@ RUN_BY = {
     ("docs/tasks.md", "sql"): "worker/test_tasks_docs.py",
     ("docs/testing.md", "python"): "apps/test_example_apps.py",
     ("docs/troubleshooting.md", "sql"): "pages/test_troubleshooting.py",
-    ("docs/tutorial.md", "sql"): "pages/test_tutorial.py",
-    ("docs/webhooks.md", "python"): "pages/test_ordered_webhooks.py",
-    ("docs/webhooks.md", "sql"): "pages/test_ordered_webhooks.py",
-    ("docs/limits.md", "python"): "pages/test_limits_page.py",
     ("docs/limits.md", "sh"): "cli/test_limit_commands.py",
-    ("docs/limits.md", "sql"): "pages/test_limits_page.py",
-    ("docs/key-batches.md", "sql"): "queue/ordering/test_key_batches.py",
-    ("docs/workflows.md", "python"): "pages/test_workflows_page.py",
-    ("docs/workflows.md", "sql"): "pages/test_workflows_page.py",
     ("docs/worker.md", "python"): "worker/test_worker_docs.py",
     ("docs/deployment.md", "yaml"): HERE,
     ("docs/finding-jobs.md", "sql"): HERE,
-    ("docs/policies.md", "sql"): HERE,
     ("docs/recipes.md", "sql"): HERE,
-    ("docs/retries.md", "sql"): HERE,
     ("docs/deployment.md", "python"): "worker/test_worker_docs.py",
-    ("docs/codecs.md", "python"): "worker/test_worker_docs.py",
-    ("docs/streams.md", "python"): "worker/test_worker_docs.py",
     ("docs/task-arguments.md", "python"): "worker/test_tasks_docs.py",
-    ("docs/schedules.md", "python"): "worker/test_tasks_docs.py",
-    ("docs/observability.md", "python"): "worker/test_tasks_docs.py",
-    ("docs/deduplication.md", "python"): "pages/test_python_docs.py",
-    ("docs/custom-workers.md", "python"): "pages/test_python_docs.py",
+    ("docs/batches.md", "python"): "pages/test_guide_programs.py",
+    ("docs/deduplication.md", "python"): "pages/test_guide_programs.py",
+    ("docs/limits.md", "python"): "pages/test_guide_programs.py",
+    ("docs/ordering.md", "python"): "pages/test_guide_programs.py",
+    ("docs/python-reference.md", "python"): "pages/test_guide_programs.py",
+    ("docs/retries.md", "python"): "pages/test_guide_programs.py",
+    ("docs/schedules.md", "python"): "pages/test_guide_programs.py",
+    ("docs/webhooks.md", "python"): "pages/test_guide_programs.py",
+    ("docs/workflows.md", "python"): "pages/test_guide_programs.py",
+    ("docs/maintenance.md", "sql"): HERE,
+    ("docs/reference.md", "sql"): HERE,
+    ("docs/roles.md", "sql"): HERE,
+    ("docs/tutorial.md", "sql"): HERE,
+    ("docs/protocol.md", "python"): "pages/test_python_docs.py",
 }
 # Lines that no test runs: what they start is run by make check itself, or changes the machine.
 NOT_RUN = {
     "make demo", "make test", "make example-webhooks", "pip install",
     "make db", ".venv/bin/pgbaton db psql",
 }  # fmt: skip
-# Signatures, written from the functions.
-NO_EXAMPLES = {"docs/reference.md"}
 
 
 def blocks(page: str, language: str) -> list[str]:
@@ -130,7 +120,7 @@ def test_every_block_has_its_test() -> None:
         (names[page], kind)
         for page in pages
         for kind, text in BLOCK.findall(page.read_text("utf-8"))
-        if names[page] not in NO_EXAMPLES and kind not in ("", "text")
+        if kind not in ("", "text")
         if kind != "sh" or list(shell_lines(text))
     }
     assert found == RUN_BY.keys()
@@ -152,7 +142,7 @@ def test_the_sql_of_the_readme(dsn: str) -> None:
         assert "waits behind job 1" in out
 
 
-@pytest.mark.parametrize("page", ["policies.md", "recipes.md", "retries.md"])
+@pytest.mark.parametrize("page", ["maintenance.md", "recipes.md", "reference.md", "tutorial.md"])
 def test_a_guide_shows_what_psql_prints(dsn, page):
     assert_prints_what_it_shows(DOCS / page, dsn)
 
@@ -176,7 +166,7 @@ def test_the_installation_of_the_readme(dsn: str) -> None:
     [install] = shell_lines("".join(blocks("README.md", "sh")))
     with psycopg.connect(dsn) as conn:
         conn.execute("drop schema pgbaton cascade")
-    bash(f"DSN='{dsn}'; {Path(sys.executable).parent}/{install}")
+    bash(install.replace(SHOP, f"'{dsn}'"))
     with Client(dsn) as client:
         client.create_queue("mail")
         assert client.enqueue_job("mail") == 1
@@ -253,13 +243,13 @@ def test_the_commands_of_the_guide(empty_dsn: str, tmp_path: Path) -> None:
 def test_the_metrics_of_the_guide(dsn: str) -> None:
     from prometheus_client import generate_latest
 
-    [text] = blocks("docs/metrics.md", "sh")
+    [text] = blocks("docs/monitoring.md", "sh")
     serve, once = (f"{line.split('#')[0]} --dsn '{dsn}'" for line in shell_lines(text))
     port = free_port()
     with program(f"{serve} --port {port}"):
         wait_until(lambda: answers(f"http://localhost:{port}/metrics"))
     assert "pgbaton_up 1.0" in bash(once)
-    [example] = blocks("docs/metrics.md", "python")
+    example, *_ = blocks("docs/monitoring.md", "python")  # the hooks: worker/test_tasks_docs.py
     with Client(dsn) as client:
         names: dict[str, Any] = {"client": client}
         exec(example, names)  # noqa: S102
@@ -272,8 +262,23 @@ def test_the_search_of_the_guide(dsn, conn):
         late, _ = client.enqueue_batch("mail", ["read timeout", "refused"])
         for job in client.claim_job_batch("worker", ["mail"]):
             client.fail_job(job.id, job.payload, job.lease_token)
-    [query] = blocks("docs/finding-jobs.md", "sql")
+    query, count, retry = blocks("docs/finding-jobs.md", "sql")
     assert conn.execute(query).fetchall() == [(late, "mail", "failed", "read timeout")]
+    assert conn.execute(count).fetchone() == (1,)
+    assert conn.execute(retry).fetchone()[0] == 1
+    assert conn.execute(query).fetchall() == []
+
+
+def test_the_roles_of_the_guide(conn):
+    [grants] = blocks("docs/roles.md", "sql")
+    client = Client(connection=conn)
+    with conn.transaction(force_rollback=True):
+        conn.execute(grants)
+        client.create_queue("other")
+        conn.execute("set local role webshop")
+        mail, _ = client.enqueue_job("mail"), client.enqueue_job("other")
+        conn.execute("set local role mailer")
+        assert [job.id for job in client.claim_job_batch("worker")] == [mail]
 
 
 def bash(script: str) -> str:

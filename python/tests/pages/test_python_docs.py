@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 from typing import Any
 
@@ -9,20 +10,37 @@ import pytest
 
 from pgbaton import ClaimedJob, Client, JobState, _assemble
 
-PAGE = _assemble.source_root() / "docs" / "python.md"
+DOCS = _assemble.source_root() / "docs"
+
+
+@pytest.fixture(autouse=True)
+def environment(dsn: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PGBATON_DSN", dsn)
+
+
+def examples(page: str) -> list[str]:
+    return re.findall(r"```python\n(.*?)```", (DOCS / page).read_text("utf-8"), re.DOTALL)
+
+
+def test_the_stream_is_worked_off(dsn: str) -> None:
+    names: dict[str, Any] = {}
+    _, stream = examples("protocol.md")
+    exec(stream, names)  # noqa: S102
+    with Client(dsn) as client:
+        client.create_queue("mail")
+        ids = client.enqueue_batch("mail", range(12), tags=["import"])
+        asyncio.run(names["work_off"](12))
+        assert [client.get_job(job_id).result for job_id in ids] == [{"rows": n} for n in range(12)]
 
 
 def test_the_examples_run(dsn: str, capsys: pytest.CaptureFixture[str]) -> None:
-    names: dict[str, Any] = {"DSN": dsn}
-    *before, last = re.findall(r"```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
-    for name in ("deduplication.md", "custom-workers.md"):
-        before += re.findall(r"```python\n(.*?)```", PAGE.with_name(name).read_text(), re.DOTALL)
-    for example in before:
+    names: dict[str, Any] = {}
+    *before, last = examples("python.md")
+    for example in before + examples("protocol.md"):
         exec(example, names)  # noqa: S102
     said = capsys.readouterr().out
     assert "Pass the entity whose jobs must stay in order" in said
     assert "1 cancelled" in said
-    assert "['enqueued', 'replaced', 'replaced']" in said
 
     with Client(dsn) as client:
         seen = work_until_only_failed_are_left(client, names["work"])
@@ -39,12 +57,6 @@ def test_the_examples_run(dsn: str, capsys: pytest.CaptureFixture[str]) -> None:
         assert "order 17 ValueError('no funds') 1 jobs wait" in said
         assert "failed after 1 attempt:" in said
         assert client.get_job(blocked.job_id).state is JobState.RETRY
-
-        done: list[str] = []
-        packs = client.enqueue_batch("orders", [{"step": "pack"}] * 3, ["order 40"] * 3)
-        names["work_in_batches"](client, "worker", lambda job: done.append(job.payload["step"]))
-        assert done.count("pack") == 3
-        assert {client.get_job(pack).state for pack in packs} == {JobState.COMPLETED}
 
 
 def work_until_only_failed_are_left(client: Client, work: Any) -> list[tuple[str | None, str]]:

@@ -18,6 +18,7 @@ pytestmark = pytest.mark.slow
 
 
 ROOT = _assemble.source_root()
+FOR_CONTRIBUTORS = {"dependencies", "design-notes", "release"}
 OF_A_NETWORK = re.compile(
     r"""<(?:script|img|iframe)[^>]+src="(?:https?:)?//|<link[^>]+href="(?:https?:)?//"""
     r"""|url\(["']?(?:https?:)?//|@import ["'](?:https?:)?//"""
@@ -56,7 +57,16 @@ def test_every_page_is_there(site: Path) -> None:
     pages = {page.stem for page in (ROOT / "docs").glob("*.md")}
     assert pages | {"index", "changelog", "license"} <= {page.stem for page in site.glob("*.html")}
     home = (site / "index.html").read_text("utf-8")
-    assert {page for page in pages if f'href="{page}.html' not in home} == set()
+    assert {page for page in pages if f'href="{page}.html' not in home} == FOR_CONTRIBUTORS
+    contributing = (site / "contributing.html").read_text("utf-8")
+    contributing += (site / "architecture.html").read_text("utf-8")
+    assert all(f'href="{page}.html' in contributing for page in FOR_CONTRIBUTORS)
+
+
+def test_cautions_are_boxes(site: Path) -> None:
+    assert 'class="admonition warning"' in (site / "ordering.html").read_text("utf-8")
+    pages = {page.name: page.read_text("utf-8") for page in site.glob("*.html")}
+    assert [name for name, text in pages.items() if "<p>[!" in text] == []
 
 
 def test_the_docstrings_are_in_it(site: Path) -> None:
@@ -68,10 +78,9 @@ def test_the_docstrings_are_in_it(site: Path) -> None:
         "spark.enqueue",
     ):
         assert f'id="pgbaton.{name}"' in calls
-    results = (site / "python-results.html").read_text("utf-8")
     for name in ("models.JobInfo", "errors.LeaseLost"):
-        assert f'id="pgbaton.{name}"' in results
-    assert "<code>state</code> (<code>JobState</code>)" in results
+        assert f'id="pgbaton.{name}"' in calls
+    assert "<code>state</code> (<code>JobState</code>)" in calls
 
 
 def test_nothing_is_loaded_from_a_network(site: Path) -> None:

@@ -44,6 +44,8 @@ def test_the_other_pictures_are_current(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.syspath_prepend(str(ROOT / "python" / "docs"))
     idea = importlib.import_module("idea_picture")
     assert idea.PICTURE.read_text("utf-8") == idea.drawing()
+    workers = importlib.import_module("workers_picture")
+    assert workers.PICTURE.read_text("utf-8") == workers.drawing()
     tables = importlib.import_module("tables_picture")
     assert tables.PICTURE.read_text("utf-8") == tables.drawing()
     schema = "\n".join(f.read_text("utf-8") for f in (ROOT / "sql" / "schema").glob("*.sql"))

@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
+from pathlib import Path
 from typing import Any
 
 import psycopg
@@ -20,6 +21,7 @@ from pgbaton import Client, _assemble
 
 ENQUEUE = "select pgbaton.enqueue_job('orders', singleton_key => 'order 30')"
 PAGE = _assemble.source_root() / "docs" / "troubleshooting.md"
+TRANSCRIPT = Path(__file__).with_name("transcripts") / "incident.md"
 
 
 @pytest.fixture
@@ -99,5 +101,6 @@ def without_numbers(text: str) -> str:
     return comparable(re.sub(r"\d{3,}", "<n>", comparable(text)))
 
 
-def test_the_page_shows_what_psql_prints(troubled_dsn: str) -> None:
-    assert_prints_what_it_shows(PAGE, troubled_dsn, without_numbers)
+@pytest.mark.parametrize("page", [PAGE, TRANSCRIPT], ids=["page", "transcript"])
+def test_the_page_shows_what_psql_prints(troubled_dsn: str, page: Path) -> None:
+    assert_prints_what_it_shows(page, troubled_dsn, without_numbers)

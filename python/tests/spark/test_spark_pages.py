@@ -18,7 +18,7 @@ from pyspark.sql import SparkSession
 from pyspark.sql import functions as F
 
 import pgbaton.spark
-from pgbaton import Client, Retry, _assemble
+from pgbaton import Retry, _assemble
 from pgbaton.spark import enqueue
 
 ROOT = _assemble.source_root()
@@ -30,19 +30,12 @@ def examples(page: str) -> list[str]:
 
 def test_the_example_of_the_readme(spark: SparkSession, dsn: str) -> None:
     [example] = [text for text in examples("README.md") if "spark" in text]
-    with Client(dsn) as client:
-        client.create_fifo_queue("flights")
-        df = flights(spark).withColumn("dep_time", F.lit(1))
-        names: dict[str, Any] = {"spark": spark, "dsn": dsn, "df": df}
-        exec(example, names)  # noqa: S102
-        assert (names["done"].inserted, names["done"].already) == (2, 0)
-        assert names["flown"].completed == 2
-        exec(example, names)  # noqa: S102
-        assert (names["done"].inserted, names["done"].already, names["flown"].completed) == (
-            0,
-            2,
-            0,
-        )
+    example = example.replace("postgresql://localhost/shop", dsn)
+    names: dict[str, Any] = {}
+    exec(example, names)  # noqa: S102
+    assert (names["done"].inserted, names["done"].already, names["flown"].completed) == (2, 0, 2)
+    exec(example, names)  # noqa: S102
+    assert (names["done"].inserted, names["done"].already, names["flown"].completed) == (0, 2, 0)
     assert sorted(row["result"] for row in names["results"].collect()) == ["EWR", "ORD"]
 
 

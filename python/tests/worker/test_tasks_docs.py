@@ -24,8 +24,10 @@ pytestmark = pytest.mark.slow
 
 DOCS = _assemble.source_root() / "docs"
 PAGES = {
-    "tasks": ("tasks.md", "task-arguments.md", "schedules.md"),
-    "hooks": ("hooks.md", "observability.md"),
+    "tasks": (DOCS / "tasks.md").read_text("utf-8")
+    + (DOCS / "task-arguments.md").read_text("utf-8").split("## Payload codecs")[0],
+    "hooks": (DOCS / "hooks.md").read_text("utf-8")
+    + (DOCS / "monitoring.md").read_text("utf-8").split("## Logging and tracing")[1],
 }
 SENTRY_2 = sentry_sdk.consts.VERSION.startswith("2.")
 Page = Callable[[str], ModuleType]
@@ -37,22 +39,22 @@ def page(
 ) -> Callable[[str], ModuleType]:
     """The examples of a page as one module."""
     with psycopg.connect(dsn, autocommit=True) as conn:
-        conn.execute("create table purchase (id bigint)")
         conn.execute("create table booking (amount int)")
-    for queue in ("reports", "payments", "ledger"):
+    for queue in ("reports", "payments", "ledger", "billing"):
         client.create_queue(queue, retry_delay=timedelta(hours=1))
 
+    monkeypatch.setenv("PGBATON_DSN", dsn)
     closed: list[str] = []
     monkeypatch.setattr(
         "pgbaton.django._connections.close_old_connections", lambda: closed.append("django")
     )
 
     def read(name: str) -> ModuleType:
-        text = "".join((DOCS / file).read_text("utf-8") for file in PAGES[name])
+        text = PAGES[name]
         examples = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
         assert len(examples) == text.count("```python")
         module = f"{name}_page"
-        (tmp_path / f"{module}.py").write_text(f"DSN = {dsn!r}\n" + "\n".join(examples), "utf-8")
+        (tmp_path / f"{module}.py").write_text("\n".join(examples), "utf-8")
         monkeypatch.syspath_prepend(str(tmp_path))
         monkeypatch.delitem(sys.modules, module, raising=False)
         page = importlib.import_module(module)
@@ -63,6 +65,7 @@ def page(
 
 
 def test_the_tasks(page: Page, client: Client, dsn: str) -> None:
+    client.drop_queue("mail")  # the page creates it
     tasks = page("tasks")
     client.create_schedule("nightly", "reports", "0 3 * * *", **tasks.report.job(days=1))
     tasks.report.enqueue(client, 7)
@@ -71,7 +74,8 @@ def test_the_tasks(page: Page, client: Client, dsn: str) -> None:
     refund = tasks.refund.enqueue(client, 17, tasks.Money(150, "EUR"))
     old = tasks.send_invoice_as_before.enqueue(client, 16)
     renamed = client.enqueue_job("mail", {"order_id": 1, "language": "de"}, job_type="send_bill")
-    [statement] = re.findall(r"```sql\n(.*?)```", (DOCS / "tasks.md").read_text("utf-8"), re.DOTALL)
+    # The second statement runs in client/test_results.py.
+    statement, _ = re.findall(r"```sql\n(.*?)```", PAGES["tasks"], re.DOTALL)
     with psycopg.connect(dsn) as conn:
         [[by_sql]] = conn.execute(statement).fetchall()
     tasks.worker.add(tasks)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import importlib
 import re
 import sys
@@ -19,17 +18,18 @@ from pgbaton import Client, _assemble
 
 pytestmark = pytest.mark.slow
 
-
-PAGES = ("worker.md", "deployment.md", "codecs.md", "streams.md")
-TEXT = "".join((_assemble.source_root() / "docs" / name).read_text("utf-8") for name in PAGES)
+DOCS = _assemble.source_root() / "docs"
+TEXT = "".join((DOCS / name).read_text("utf-8") for name in ("worker.md", "deployment.md"))
+TEXT += (DOCS / "task-arguments.md").read_text("utf-8").split("## Payload codecs")[1]
 
 
 @pytest.fixture
 def page(dsn: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
     """The examples as one module, which the process of a handler can import too."""
     examples = re.findall(r"```python\n(.*?)```", TEXT, re.DOTALL)
-    source = [f"DSN = DIRECT_DSN = {dsn!r}\n", *examples]
-    (tmp_path / "worker_page.py").write_text("".join(source), "utf-8")
+    monkeypatch.setenv("PGBATON_DSN", dsn)
+    monkeypatch.setenv("DIRECT_DSN", dsn)
+    (tmp_path / "worker_page.py").write_text("".join(examples), "utf-8")
     monkeypatch.syspath_prepend(str(tmp_path))
     monkeypatch.delitem(sys.modules, "worker_page", raising=False)
     return importlib.import_module("worker_page")
@@ -108,15 +108,3 @@ def test_the_workers_for_pgbouncer_work(client: Client, page: ModuleType, way: s
     worker.handler("mail")(lambda job: None)
     with running(worker):
         wait_for_state(client, client.enqueue_job("mail"), "completed")
-
-
-def test_the_batch_handler(client, page):
-    ids = client.enqueue_batch("mail", [{"to": "you"}, {}])
-    page.bulk.run(burst=True)
-    assert [client.get_job(job_id).state for job_id in ids] == ["completed", "failed"]
-
-
-def test_the_stream_is_worked_off(client: Client, page: ModuleType) -> None:
-    ids = client.enqueue_batch("mail", range(12), tags=["import"])
-    asyncio.run(page.work_off(12))
-    assert [client.get_job(job_id).result for job_id in ids] == [{"rows": n} for n in range(12)]

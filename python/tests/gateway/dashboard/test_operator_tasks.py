@@ -1,4 +1,4 @@
-"""docs/operator-tasks.md: tasks take few steps, and the command line has its words."""
+"""docs/dashboard.md: tasks take few steps, and the command line has its words."""
 
 from __future__ import annotations
 
@@ -20,8 +20,7 @@ from pgbaton.cli._app import app
 
 pytestmark = pytest.mark.slow
 
-
-PAGE = (_assemble.source_root() / "docs" / "operator-tasks.md").read_text()
+PAGE = (_assemble.source_root() / "docs" / "dashboard.md").read_text()
 COMMANDS = re.findall(r"^\| [^|]+ \| [^|]+ \| `([^`]+)` \|$", PAGE, re.M)
 # The clicks and fields that each task of the page takes from Home.
 STEPS = dict(enumerate([0, 4, 1, 1, 2, 3, 3, 3, 1, 4, 2, 1, 2, 4, 4, 5, 3, 2, 2, 1], 1))

@@ -3,9 +3,6 @@
 import json
 
 import pytest
-from psql_pages import assert_prints_what_it_shows
-
-from pgbaton import _assemble
 
 REPORT = "select state::text from pgbaton.report_and_claim(%s)"
 CANCEL = "select cancelled_job_ids from pgbaton.cancel_jobs(job_ids => %s::bigint[])"
@@ -140,7 +137,3 @@ def test_a_queue_restricted_role_cannot_advance_the_batch_of_another_queue(db, j
     db.rows("set local role batch_tenant")
     assert db.rows(REPORT, outcomes(held, jobs[:2])) == [("completed",)] * 2
     db.rollback()
-
-
-def test_the_key_batches_guide_runs(dsn):
-    assert_prints_what_it_shows(_assemble.source_root() / "docs" / "key-batches.md", dsn)

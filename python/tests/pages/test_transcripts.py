@@ -1,23 +1,25 @@
-"""docs/tutorial.md is one psql session: it runs from top to bottom and prints what it shows."""
+"""Recorded psql sessions print the same again. That of an incident: test_troubleshooting.py."""
 
 from __future__ import annotations
 
 import re
+from pathlib import Path
 
 import pytest
 from psql_pages import assert_prints_what_it_shows, comparable, steps
 
-from pgbaton import _assemble
-
-PAGE = _assemble.source_root() / "docs" / "tutorial.md"
+TRANSCRIPTS = Path(__file__).with_name("transcripts")
 
 
-def test_the_page_shows_what_psql_prints(dsn: str) -> None:
-    assert_prints_what_it_shows(PAGE, dsn)
+@pytest.mark.parametrize(
+    "name", ["tour", "backoff_schedule", "key_batch", "limits", "stately_queue", "workflows"]
+)
+def test_psql_prints_what_was_recorded(dsn: str, name: str) -> None:
+    assert_prints_what_it_shows(TRANSCRIPTS / f"{name}.md", dsn)
 
 
-def test_it_comes_past_every_part_of_the_contract() -> None:
-    text = "\n".join(step.statements for step in steps(PAGE))
+def test_the_tour_calls_every_part_of_the_contract() -> None:
+    text = "\n".join(step.statements for step in steps(TRANSCRIPTS / "tour.md"))
     called = set(re.findall(r"pgbaton\.(\w+)\(", text))
     assert {
         "create_queue", "create_fifo_queue", "update_queue", "drop_queue", "set_fifo_mode",
