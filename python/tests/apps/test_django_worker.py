@@ -162,9 +162,7 @@ def test_assert_task_enqueued(in_test_case: None) -> None:
     assert '+       "b": 2' in str(caught.value)
 
 
-def test_the_worker_command_runs_tasks(
-    shop: Shop, caplog: pytest.LogCaptureFixture, site: str
-) -> None:
+def test_the_worker_runs_tasks(shop: Shop, caplog: pytest.LogCaptureFixture, site: str) -> None:
     from shop.models import Order
     from shop.tasks import add_async, attempt, fail, note, note_async, ship
 
@@ -399,7 +397,6 @@ def test_a_worker_that_has_ended_leaves_no_connection(
     until(lambda: others() <= before)
 
 
-@pytest.mark.slow
 def test_the_worker_command_in_burst_mode(shop: Shop) -> None:
     from django.core.management import CommandError, call_command
     from shop.tasks import add, fail

@@ -2,9 +2,9 @@
 
 import asyncio
 
+import dsns
 import pytest
-from psycopg.conninfo import conninfo_to_dict
-from sqlalchemy import URL, column, create_engine, exc, table
+from sqlalchemy import column, create_engine, exc, make_url, table
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 from sqlalchemy.pool import NullPool
@@ -15,9 +15,7 @@ ONE, OTHER = table("one", column("id")), table("other", column("id"))
 
 
 def url(dsn, driver):
-    parts = conninfo_to_dict(dsn)
-    values = (parts.get(name) for name in ("user", "password", "host", "port", "dbname"))
-    return URL.create(f"postgresql+{driver}", *values)
+    return make_url(dsns.url(dsn, f"+{driver}"))
 
 
 @pytest.mark.slow

@@ -167,6 +167,7 @@ def in_terminal(*arguments: str, answer: bytes | None = None) -> tuple[int, str]
     return running.returncode, seen
 
 
+@pytest.mark.slow
 def test_a_confirmation_prompt_reads_its_answer(client: Client) -> None:
     code, seen = in_terminal("queue", "drop", "mail", answer=b"n\n")
     assert (code, "Drop queue mail?" in seen) == (1, True)
@@ -175,6 +176,7 @@ def test_a_confirmation_prompt_reads_its_answer(client: Client) -> None:
     assert len(client.list_queues()) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("client")
 def test_long_work_shows_a_progress_bar(tmp_path: Path) -> None:
     (tmp_path / "lines").write_text("{}\n" * 3000)

@@ -46,7 +46,11 @@ def major_name(bindir: Bindir | None) -> str:
     return f"pg{bindir.major}" if bindir else "default"
 
 
-@pytest.fixture(scope="module", params=[None, *OTHER_MAJORS.values()], ids=major_name)
+@pytest.fixture(
+    scope="module",
+    params=[None, *(pytest.param(b, marks=pytest.mark.slow) for b in OTHER_MAJORS.values())],
+    ids=major_name,
+)
 def server(request: pytest.FixtureRequest) -> Iterator[str]:
     bindir: Bindir | None = request.param
     if bindir is None:

@@ -32,6 +32,7 @@ HELPERS = {
     "pgtap/lib/fixtures.sql": ROOT / "pgtap/lib/fixtures.sql",
     "pgtap/lib/internals.sql": ROOT / "pgtap/lib/internals.sql",
     "pgtap/lib/internals_woken.sql": ROOT / "pgtap/lib/internals_woken.sql",
+    "python/tests/apps/conftest.py": TESTS / "apps/conftest.py",
     "python/tests/cli/conftest.py": TESTS / "cli/conftest.py",
     "python/tests/internals.py": TESTS / "helpers/internals.py",
     "python/tests/invariants.py": TESTS / "helpers/invariants.py",

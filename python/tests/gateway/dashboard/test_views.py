@@ -19,6 +19,9 @@ from starlette.routing import Mount
 
 from pgbaton import JobState, http
 
+pytestmark = pytest.mark.slow
+
+
 MARKUP = "<img src=x onerror=window.pwned=1>"
 
 

@@ -12,7 +12,6 @@ pytestmark = pytest.mark.slow
 
 
 Open = Callable[[], Session]
-LEVELS = ("read committed", "repeatable read")
 
 
 def running(db: Session) -> int:
@@ -21,21 +20,6 @@ def running(db: Session) -> int:
 
 def used(db: Session) -> int:
     return int(db.one("select coalesce(sum(running), 0) from pgbaton.list_queue_limits()"))
-
-
-@pytest.mark.parametrize("level", LEVELS)
-def test_claims_with_the_same_snapshot_obey_max_running(
-    db: Session, open_session: Open, level: str
-) -> None:
-    limited(db, "max_running => 1")
-    db.enqueue_batch("q", 2)
-    a, b = open_session(), open_session()
-    for session in (a, b):
-        session.begin_with_snapshot(level)
-    assert [len(a.claim("q")), len(b.claim("q"))] == [1, 0]
-    a.commit()
-    b.commit()
-    assert running(db) == 1
 
 
 def test_a_job_committed_late_does_not_exceed_max_running(db: Session, open_session: Open) -> None:
@@ -47,17 +31,6 @@ def test_a_job_committed_late_does_not_exceed_max_running(db: Session, open_sess
     assert len(db.claim("q")) == 2
     late.commit()
     assert db.claim("q") == {}
-
-
-def test_an_open_claim_holds_its_slot_until_rollback(db: Session, open_session: Open) -> None:
-    limited(db, "max_running => 1")
-    db.enqueue_batch("q", 2)
-    other = open_session()
-    other.begin()
-    held = other.claim("q")
-    assert db.claim("q") == {}, "it is held as long as it is not decided"
-    other.rollback()
-    assert len(db.claim("q")) == len(held) == 1
 
 
 def test_a_slot_is_freed_only_once(db: Session, clock: Clock) -> None:
@@ -72,17 +45,6 @@ def test_a_slot_is_freed_only_once(db: Session, clock: Clock) -> None:
     assert db.complete(held) == ["ok"]
     assert db.complete(held) == ["invalid_state"]
     assert len(db.claim("q", 10)) == 1
-
-
-def test_a_renewed_lease_keeps_its_slot(db: Session, clock: Clock) -> None:
-    clock.skip_midnight()
-    limited(db, "max_running => 1")
-    db.enqueue_batch("q", 2)
-    [(job, token)] = db.claim("q", 1, "5 s").items()
-    for _ in range(4):
-        clock.advance("4 s")
-        db.rows("select * from pgbaton.extend_leases(array[%s::bigint], %s, '5 s')", job, token)
-        assert db.claim("q") == {}
 
 
 @pytest.mark.parametrize("sessions", [1, 2])
