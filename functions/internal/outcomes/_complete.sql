@@ -28,15 +28,7 @@ begin
         v_spans := v_spans || pgbaton._complete_late(job_ids, lease_token);
     end if;
     if results is not null then
-        insert into pgbaton.job_report as r (job_id, day, result)
-        select distinct on (i.id) i.id, s.day, i.result
-        from unnest(job_ids, results) with ordinality as i (id, result, ordinal)
-        inner join (
-            select g.id, u.day from unnest(v_spans) as u cross join lateral generate_series(u.lo, u.hi) as g (id)
-        ) as s on s.id = i.id
-        where i.result is not null
-        order by i.id, i.ordinal
-        on conflict on constraint job_report_pkey do update set result = excluded.result;
+        perform pgbaton._store_results(v_spans, job_ids, results);
     end if;
     return v_spans;
 end;

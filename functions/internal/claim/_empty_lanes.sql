@@ -1,0 +1,41 @@
+-- The lanes of these queues that match a filter, or null if one of them has a claimable job, locked or not.
+-- It costs half as much as _has_work, because it ignores cohorts and the order of lanes.
+create or replace function pgbaton._empty_lanes(
+    queue_ids integer[], job_types text[], types_by_queue jsonb, tags text[]
+)
+returns integer[]
+language plpgsql volatile
+as $$
+declare
+    v_event_floor constant bigint := pgbaton._event_floor();
+    v_lane record;
+    v_lane_ids integer[];
+begin
+    for v_lane in
+        select l.id, exists (
+            select from pgbaton.claimable_span as s where s.lane_id = l.id and s.position >= coalesce(w.value, 0)
+            offset 0
+        ) as has_work
+        from pgbaton.lane as l
+        left join lateral pgbaton._newest_watermark('lane', l.id) as w on true
+        where l.queue_id = any (queue_ids)
+            and pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _empty_lanes.tags)
+    loop
+        if v_lane.has_work then
+            return null;
+        end if;
+        v_lane_ids := v_lane_ids || v_lane.id;
+    end loop;
+    if v_event_floor is null then
+        return v_lane_ids;
+    end if;
+    -- A rewind points to a job behind the watermark.
+    perform from pgbaton.rewind as r
+    where r.lane_id = any (v_lane_ids) and r.id >= v_event_floor and exists (
+        select from pgbaton.claimable_span as s where s.lane_id = r.lane_id and s.position >= r.position
+        offset 0
+    )
+    limit 1;
+    return case when not found then v_lane_ids end;
+end;
+$$;

@@ -1,0 +1,67 @@
+-- Completes running FIFO jobs and returns their spans. The caller must pass on their batons.
+-- outcomes, job_ids and lease_tokens: the completions of report_and_claim, unchecked. reported: the jobs of outcomes.
+-- Never waits. Raises PB000 unless each is the valid completion of a job that is in one of queue_ids, not in one of
+-- limited_ids, not locked and not in a key batch.
+create or replace function pgbaton._complete_holders(
+    outcomes jsonb, job_ids bigint[], lease_tokens bigint[], queue_ids integer[], limited_ids integer[],
+    out spans pgbaton.span[], out reported bigint[]
+)
+language plpgsql volatile
+as $$
+declare
+    v_outcome jsonb;
+    v_results jsonb[];  -- parallel to reported
+    v_span pgbaton.span;
+begin
+    reported := '{}';
+    for v_index in 0 .. jsonb_array_length(outcomes) - 1 loop
+        v_outcome := outcomes -> v_index;
+        if v_outcome - '{job_id,lease_token,result}'::text[] not in ('{}', '{"outcome": "completed"}') then
+            raise exception using errcode = 'PB000', message = 'an outcome is not a plain completion';
+        end if;
+        reported := reported || (v_outcome ->> 'job_id')::bigint;
+        lease_tokens := lease_tokens || (v_outcome ->> 'lease_token')::bigint;
+        v_results := array_append(v_results, nullif(v_outcome -> 'result', 'null'));
+    end loop;
+    job_ids := job_ids || reported;
+
+    for v_span in
+        with removed as (
+            delete from only pgbaton.span as s
+            where s.ctid = any (array(
+                select h.ctid from only pgbaton.span as h where h.lo = any (job_ids) for update skip locked
+            ))
+            returning s.*
+        ), history as (
+            insert into pgbaton.job_history (
+                lo, hi, claimed_at, started_at, finished_at, run_at, day, queue_id, lane_id, state, attempt,
+                extra_attempts, worker_id
+            )
+            select
+                r.lo, r.hi, r.claimed_at, r.started_at, pgbaton._now(), r.run_at, r.day, r.queue_id, r.lane_id,
+                'completed', r.attempt, r.extra_attempts, r.worker_id
+            from removed as r
+        )
+        select r.* from removed as r
+    loop
+        if v_span.state in ('active', 'cancelling') and v_span.held_key is not null and v_span.policy is null
+            and v_span.lease_token = lease_tokens[array_position(job_ids, v_span.lo)]
+            and v_span.lease_token < pgbaton._first_key_batch_token()
+            and v_span.queue_id = any (queue_ids) and array_position(limited_ids, v_span.queue_id) is null
+        then
+            spans := spans || v_span;
+        end if;
+    end loop;
+    if cardinality(spans) is distinct from cardinality(job_ids) then
+        raise exception using errcode = 'PB000', message = 'a job is locked, or is not a running job of a FIFO key';
+    end if;
+
+    if pgbaton._has_dependencies_or_limits() then
+        perform pgbaton._notify_dependents(spans, true);
+    end if;
+    if array_remove(v_results, null) <> '{}' then
+        perform pgbaton._check_results(v_results);
+        perform pgbaton._store_results(spans, reported, v_results);
+    end if;
+end;
+$$;

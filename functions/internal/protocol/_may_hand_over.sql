@@ -1,0 +1,27 @@
+-- Whether _hand_over is worth trying for these unchecked arguments of report_and_claim. The first reported job must
+-- hold a FIFO key, and the worker must ask for more jobs than it reports: otherwise its last claim was full, and other
+-- jobs are probably claimable.
+create or replace function pgbaton._may_hand_over(
+    outcomes jsonb, completed_ids bigint[], completed_tokens bigint[], batch_size integer
+)
+returns boolean
+language plpgsql stable
+as $$
+declare
+    v_jobs integer := coalesce(cardinality(completed_ids), 0);
+    v_first_id bigint := completed_ids[1];  -- null if the array has several dimensions
+begin
+    if outcomes <> '[]' then
+        if v_jobs = 0 and outcomes -> 0 ->> 'job_id' ~ '^[0-9]{1,18}$' then
+            v_first_id := (outcomes -> 0 ->> 'job_id')::bigint;
+        end if;
+        v_jobs := v_jobs + case when jsonb_typeof(outcomes) = 'array' then jsonb_array_length(outcomes) end;
+    end if;
+    -- A hand-over searches its arrays linearly, hence the bound.
+    if v_jobs < least(batch_size, 100) and array_dims(completed_ids) is not distinct from array_dims(completed_tokens)
+    then
+        perform from only pgbaton.span as s where s.lo = v_first_id and s.held_key is not null and s.policy is null;
+    end if;
+    return found;
+end;
+$$;
