@@ -18,6 +18,7 @@ from psycopg.abc import Buffer
 from psycopg.adapt import AdaptersMap, Dumper, Loader, PyFormat
 from psycopg.postgres import register_default_adapters, types
 from psycopg.pq import Format
+from psycopg.pq.abc import PGresult
 
 from pgbaton import install
 from pgbaton._assemble import number, precedence
@@ -111,6 +112,12 @@ def adapt(adapters: AdaptersMap, jsonb_loader: type[Loader]) -> None:
     for oid, loader in _LOADERS:
         if loader is not None and adapters.get_loader(oid, Format.BINARY) is not loader:
             adapters.register_loader(oid, loader)
+
+
+def column_names(result: PGresult | None) -> list[str]:
+    """Cheaper than cursor.description, which looks up each column's type."""
+    assert result is not None
+    return [(name or b"").decode() for name in map(result.fname, range(result.nfields))]
 
 
 def unchanged(value: Any) -> Any:

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from itertools import groupby
-from operator import itemgetter
+from functools import cached_property, lru_cache
 from typing import Any, TypeAlias
 
 from pgbaton._serde.arguments import (
@@ -21,7 +20,7 @@ from pgbaton._serde.arguments import (
     wrong_type,
 )
 from pgbaton.errors import class_of
-from pgbaton.models import ClaimedJob, Exchange, JobReport, ReportedJob, read_rows
+from pgbaton.models import ClaimedJob, Exchange, JobReport, ReportedJob, _reader
 
 Subscription: TypeAlias = tuple[str | None, str | None]
 """A queue and a job type; None matches all."""
@@ -31,6 +30,14 @@ class NarrowedSubscription(tuple[str, str | None]):
     """A subscription with further options of report_and_claim, as JSON values."""
 
     options: dict[str, Any]
+
+
+class FixedSubscriptions(tuple[Subscription, ...]):
+    """Subscriptions that many calls pass, and that are encoded once."""
+
+    @cached_property
+    def json(self) -> str | None:
+        return subscription_list(list(self))
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +81,8 @@ def outcome_list(
     """The reports as JSON text; `encode` converts the result of a job."""
     if reports is None:
         return None
+    if isinstance(reports, list) and not reports:
+        return "[]"
     return f"[{','.join(_outcome(report, encode) for report in several(reports))}]"
 
 
@@ -109,6 +118,8 @@ def subscription_list(subscriptions: Iterable[Subscription] | None) -> str | Non
     """The pairs as JSON text."""
     if subscriptions is None:
         return None
+    if isinstance(subscriptions, FixedSubscriptions):
+        return subscriptions.json
     entries = []
     for pair in several(subscriptions):
         if not isinstance(pair, tuple | list) or len(pair) != 2:
@@ -120,37 +131,43 @@ def subscription_list(subscriptions: Iterable[Subscription] | None) -> str | Non
 
 def exchange(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> Exchange:
     """Sorts the rows of report_and_claim by their kind."""
-    at = {name: index for index, name in enumerate(columns)}
-    by_kind: dict[str, list[tuple[Any, ...]]] = {}
-    for kind, group in groupby(rows, itemgetter(at["kind"])):
-        by_kind.setdefault(kind, []).extend(group)
-    is_reserved, is_exclusive = at["is_reserved"], at["is_exclusive"]
-
-    claimed = by_kind.get("claimed", [])
-    jobs = read_rows(ClaimedJob, ["tags" if c == "job_tags" else c for c in columns], claimed)
+    at, read_job, read_report = _layout(tuple(columns))
+    kind, is_reserved, is_exclusive = at["kind"], at["is_reserved"], at["is_exclusive"]
     key_batches: list[list[ClaimedJob]] = []
-    for job, row in zip(jobs, claimed, strict=True):
-        if row[is_reserved]:
-            key_batches[-1].append(job)
-        else:
-            key_batches.append([job])
-    report_columns = ["job_id" if c == "id" else c for c in columns]
-    refused = by_kind.get("refused", [])
+    reported, jobs, exclusive, wait = [], [], [], None
+    errors, refused, full_leases = {}, {}, {}
+    for row in rows:
+        match row[kind]:
+            case "claimed":
+                jobs.append(job := read_job(row))
+                if row[is_reserved]:
+                    key_batches[-1].append(job)
+                else:
+                    key_batches.append([job])
+                if row[is_exclusive]:
+                    exclusive.append(job.id)
+            case "reported":
+                reported.append(read_report(row))
+            case "next":
+                wait = row[at["wait"]]
+            case "refused":
+                refused[row[at["id"]], row[at["lease_token"]]] = read_report(row)
+            case "lease":
+                full_leases[row[at["queue"]]] = row[at["wait"]]
+            case "skipped":
+                errors[row[at["queue"]]] = class_of(row[at["verdict"]])(row[at["error"]])
     return Exchange(
-        reported=read_rows(ReportedJob, report_columns, by_kind.get("reported", [])),
-        jobs=jobs,
-        key_batches=key_batches,
-        exclusive=frozenset([row[at["id"]] for row in claimed if row[is_exclusive]]),
-        wait=next((row[at["wait"]] for row in by_kind.get("next", [])), None),
-        errors={
-            row[at["queue"]]: class_of(row[at["verdict"]])(row[at["error"]])
-            for row in by_kind.get("skipped", [])
-        },
-        refused={
-            (job.job_id, row[at["lease_token"]]): job
-            for job, row in zip(
-                read_rows(ReportedJob, report_columns, refused), refused, strict=True
-            )
-        },
-        full_leases={row[at["queue"]]: row[at["wait"]] for row in by_kind.get("lease", [])},
+        reported, jobs, key_batches, frozenset(exclusive), wait, errors, refused, full_leases
+    )
+
+
+@lru_cache
+def _layout(
+    columns: tuple[str, ...],
+) -> tuple[dict[str, int], Callable[..., ClaimedJob], Callable[..., ReportedJob]]:
+    """The index of each column, and the readers of a claimed and of a reported row."""
+    return (
+        {name: index for index, name in enumerate(columns)},
+        _reader(ClaimedJob, tuple("tags" if name == "job_tags" else name for name in columns)),
+        _reader(ReportedJob, tuple("job_id" if name == "id" else name for name in columns)),
     )

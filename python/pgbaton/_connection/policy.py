@@ -21,7 +21,7 @@ from contextlib import closing, contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
 from enum import Enum, auto
-from functools import partial
+from functools import cached_property, partial
 from time import monotonic
 from typing import Any, Self, TypeAlias, TypeVar
 
@@ -184,6 +184,11 @@ class Watched(psycopg.BaseConnection[Any]):
     max_silence: float | None = None
     """Seconds after which a stalled call is given up without a probe."""
     has_given_up = False
+
+    @cached_property
+    def claim_cursors(self) -> dict[type, Any]:
+        """The cursors that claims reuse, by their loader of jsonb."""
+        return {}
 
     def give_up(self) -> None:
         """Fails the call in progress."""

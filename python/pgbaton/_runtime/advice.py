@@ -4,23 +4,29 @@ from __future__ import annotations
 
 import logging
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
 import psycopg
 
 from pgbaton._runtime.context import Context
+from pgbaton._runtime.running import Run
 from pgbaton._util import ignored_keys
-from pgbaton.models import Exchange, elapsed
+from pgbaton.models import ClaimedJob, Exchange, elapsed
 
 PERIOD = 10.0
-"""Seconds for which every claim must be full before capacity is mentioned."""
+"""Seconds for which a bottleneck must last before it is mentioned."""
 MIN_GROWTH = 0.1
 """Seconds by which the wait of jobs must grow each second."""
 MAX_IDLE = 0.2
-"""The share of the time for which a slot may be empty."""
+"""The share of the time for which a slot may be without a running handler."""
 MAX_CPU = 0.25
 """The share of a core up to which handlers count as waiting."""
+MIN_CLAIMING = 0.25
+"""The share of the time that the claims for busy keys must take."""
+MIN_WAIT = 1.0
+"""Seconds that the jobs of a key must have waited for the key to count as behind."""
 
 
 class KeyAdvice:
@@ -53,7 +59,13 @@ class _Period:
     cpu: float
     first_wait: float
     idle: float = 0.0
-    """Seconds for which slots were empty, summed over them."""
+    """Seconds for which slots were empty during claims, summed over them."""
+    in_handlers: float | None = None
+    """Seconds that handlers took; None until one ends."""
+
+    def idle_share(self, slot_seconds: float) -> float:
+        outside_handlers = 0.0 if self.in_handlers is None else slot_seconds - self.in_handlers
+        return max(self.idle, outside_handlers) / slot_seconds
 
 
 class CapacityAdvice:
@@ -67,6 +79,10 @@ class CapacityAdvice:
         kinds = {one.kind for queue in queues for one in context.handlers.of_queue(queue)}
         self._is_over = "process" in kinds
 
+    def note_ended(self, runs: Sequence[Run]) -> None:
+        if runs and (period := self._period) is not None:
+            period.in_handlers = (period.in_handlers or 0.0) + sum(run.seconds for run in runs)
+
     def note_claim(self, exchange: Exchange, free: int, sent_at: float) -> None:
         if len(exchange.key_batches) < free:
             self._period = None
@@ -79,14 +95,13 @@ class CapacityAdvice:
             period.idle += free * (now - sent_at)
             if now - period.start < PERIOD:
                 return
-        wait = elapsed(max(job.created_at, job.run_at or job.created_at), job.claimed_at)
-        self._period = new = _Period(now, time.process_time(), wait.total_seconds())
+        self._period = new = _Period(now, time.process_time(), _seconds_waited(job))
         if period is None:
             return
         seconds, capacity = now - period.start, self._context.settings.capacity
         self._is_over = (
             new.first_wait - period.first_wait >= MIN_GROWTH * seconds
-            and period.idle <= MAX_IDLE * seconds * capacity
+            and period.idle_share(seconds * capacity) <= MAX_IDLE
             and new.cpu - period.cpu <= MAX_CPU * seconds
         )
         if self._is_over:
@@ -97,3 +112,58 @@ class CapacityAdvice:
                 f" {'queue_capacity' if is_own else 'capacity'} to run more jobs at once"
             )
             self._context.log.worker(logging.WARNING, "at capacity", message)
+
+
+class BusyKeyAdvice:
+    """Detects a backlog on a few keys, whose jobs spend more time in claims than in handlers."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._is_over = context.settings.key_batch_size > 1
+        self._since: float | None = None
+        self._in_claims = self._in_handlers = 0.0
+
+    def note_claim(
+        self, ended: Sequence[Run], exchange: Exchange, free: int, sent_at: float
+    ) -> None:
+        if self._is_over:
+            return
+        jobs = exchange.jobs
+        if len(jobs) > free or (not exchange.exclusive and self._context.slots.is_idle):
+            self._since = None
+            return
+        seconds = {(run.job.queue, run.job.singleton_key): run.seconds for run in ended}
+        successors = [
+            job
+            for job in jobs
+            if job.id in exchange.exclusive and (job.queue, job.singleton_key) in seconds
+        ]
+        if len(successors) < len(jobs) == free:  # other jobs fill the slots
+            self._since = None
+        elif successors:
+            job = successors[0]
+            self._note_successor(job, seconds[job.queue, job.singleton_key], sent_at)
+
+    def _note_successor(self, job: ClaimedJob, in_handler: float, sent_at: float) -> None:
+        now = time.monotonic()
+        if self._since is None:
+            self._since, self._in_claims, self._in_handlers = sent_at, 0.0, 0.0
+        self._in_claims += now - sent_at
+        self._in_handlers += in_handler
+        if (seconds := now - self._since) < PERIOD:
+            return
+        self._since, wait = None, _seconds_waited(job)
+        if wait >= MIN_WAIT and self._in_claims > max(self._in_handlers, MIN_CLAIMING * seconds):
+            self._is_over = True
+            message = (
+                f"is held up by a few busy keys of queue {job.queue}: each of their jobs needs a"
+                f" round trip to the database, and they start after {wait:.0f} s. In a FIFO queue,"
+                " key_batch_size claims several jobs of a key at once, but a crash may then repeat"
+                " that many jobs of the key instead of one"
+            )
+            self._context.log.worker(logging.WARNING, "busy keys", message)
+
+
+def _seconds_waited(job: ClaimedJob) -> float:
+    due = max(job.created_at, job.run_at or job.created_at)
+    return elapsed(due, job.claimed_at).total_seconds()

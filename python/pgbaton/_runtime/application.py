@@ -27,6 +27,10 @@ class Application:
         self._context = contextvars.copy_context()
         self._tasks: set[asyncio.Task[None]] = set()
 
+    @property
+    def has_tasks(self) -> bool:
+        return bool(self._tasks)
+
     def spawn(self, work: Coroutine[Any, Any, None]) -> None:
         """Starts a task with a fresh context. Call it in the application's loop."""
         task = self.loop.create_task(work, context=self._context.copy())

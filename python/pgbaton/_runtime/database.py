@@ -25,6 +25,7 @@ from pgbaton._connection.policy import (
     retry_delays,
 )
 from pgbaton._connection.waiting import wait_for_event
+from pgbaton._runtime.alarm import Alarm
 from pgbaton._runtime.events import EventLog
 from pgbaton._runtime.retry import MAX_CONFLICTS, is_conflict, passes
 from pgbaton._runtime.settings import Settings
@@ -52,6 +53,7 @@ class Database(OwnConnection):
         self._in_use = asyncio.Lock()
         self._call_began: float | None = None
         self._is_away = False
+        self._deadline = Alarm(self._time_out)
 
     @property
     def is_responsive(self) -> bool:
@@ -81,7 +83,7 @@ class Database(OwnConnection):
                 raise
             finally:
                 self._call_began = None
-                self._timer.cancel()
+                self._deadline.clear()
 
     async def retrying(
         self,
@@ -155,7 +157,7 @@ class Database(OwnConnection):
             self._timeout = max(self._timeout, self._call_timeout)
 
     def _start_timer(self, seconds: float) -> None:
-        self._timer = asyncio.get_running_loop().call_later(seconds, self._time_out)
+        self._deadline.set(asyncio.get_running_loop().time() + seconds)
 
     def _time_out(self) -> None:
         """Repeats until the call has ended, since it may still be connecting."""

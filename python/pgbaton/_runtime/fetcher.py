@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -13,7 +13,7 @@ import psycopg
 from pgbaton._client.protocol import Subscription
 from pgbaton._connection.idle import LOCKED_POLL, POLL
 from pgbaton._connection.waiting import wait_for_event
-from pgbaton._runtime.advice import CapacityAdvice, KeyAdvice
+from pgbaton._runtime.advice import BusyKeyAdvice, CapacityAdvice, KeyAdvice
 from pgbaton._runtime.context import Context
 from pgbaton._runtime.culprits import may_share_retry
 from pgbaton._runtime.executor import Executor
@@ -53,6 +53,7 @@ class Fetcher:
 
     def __post_init__(self) -> None:
         self._key_advice = KeyAdvice(self.context)
+        self._busy_key_advice = BusyKeyAdvice(self.context)
         self._capacity_advice = CapacityAdvice(self.context, self.queues.names)
 
     async def serve(self) -> None:
@@ -93,7 +94,8 @@ class Fetcher:
 
     def _ahead(self) -> int:
         free = self.context.slots.free
-        return self.context.lifecycle.allowance_ahead(max(0, free), self.pace.wanted(free))
+        wanted = self.pace.wanted(free)
+        return wanted and self.context.lifecycle.allowance_ahead(max(0, free), wanted)
 
     async def _holds_enough(self) -> bool:
         """While jobs wait, outcomes are collected until more jobs are wanted."""
@@ -122,7 +124,7 @@ class Fetcher:
         self,
         sent: list[Pending],
         queues: list[str],
-        subscriptions: list[Subscription],
+        subscriptions: Sequence[Subscription],
         free: int,
         ahead: int = 0,
     ) -> Exchange | None:
@@ -140,7 +142,7 @@ class Fetcher:
                 self.reporter.reports(own),
                 settings.worker_id,
                 subscriptions,
-                settings.tags,
+                settings.tags or None,
                 free,
                 settings.lease,
                 key_batch_size,
@@ -160,6 +162,9 @@ class Fetcher:
                 await self.queues.note_error(queues, error)
             return None
         self.pace.note_claim(free, ahead, len(exchange.key_batches))
+        ended = [run for _, run, _ in sent]
+        self._busy_key_advice.note_claim(ended, exchange, free, sent_at[-1])
+        self._capacity_advice.note_ended(ended)
         self._capacity_advice.note_claim(exchange, free, sent_at[-1])
         if sent:
             await self.reporter.settle(own, exchange, len(sent_at) > 1, plain)

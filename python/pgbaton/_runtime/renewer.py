@@ -8,10 +8,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from itertools import groupby
+from math import inf
 
 import psycopg
 
 from pgbaton._connection.waiting import wait_for_event
+from pgbaton._runtime.alarm import Alarm
 from pgbaton._runtime.context import Context
 from pgbaton._runtime.database import Database
 from pgbaton._runtime.events import describe
@@ -33,7 +35,8 @@ class Lease:
     since: float
     """When the call that granted it was sent, so the local deadline precedes the server's."""
     slots: list[Slot] = field(default_factory=list)
-    timer: asyncio.TimerHandle | None = None
+    renew_at: float = inf
+    """Infinite during a renewal."""
 
     @property
     def deadline(self) -> float:
@@ -51,6 +54,7 @@ class Renewer:
         self._loop = asyncio.get_running_loop()
         self._leases: set[Lease] = set()
         self._prune_at = 0
+        self._alarm = Alarm(self._renew_due)
 
     async def hold(self, slots: Sequence[Slot], sent_at: float) -> None:
         """Tracks the leases of a claim. Those of a slow claim are renewed before this returns."""
@@ -70,29 +74,31 @@ class Renewer:
                 await self._renew(lease)
 
     def close(self) -> None:
-        for lease in list(self._leases):
-            self._forget(lease)
+        self._leases.clear()
 
     def _prune(self) -> None:
         """Most jobs end long before their first renewal."""
         if len(self._leases) >= self._prune_at:
             for lease in list(self._leases):
                 if not any(_held(slot) for slot in lease.slots if slot.runs or slot.unreported):
-                    self._forget(lease)
+                    self._leases.discard(lease)
             self._prune_at = 2 * len(self._leases)
-
-    def _forget(self, lease: Lease) -> None:
-        self._leases.discard(lease)
-        if lease.timer is not None:
-            lease.timer.cancel()
 
     def _schedule(self, lease: Lease) -> None:
         delay = lease.seconds * RENEW_AFTER
         if any(len(slot.runs) > 1 for slot in lease.slots):
             delay = min(delay, KEY_BATCH_CHECK)
-        lease.timer = self._loop.call_at(
-            lease.since + delay, lambda: self._context.spawn(self._renew(lease))
-        )
+        lease.renew_at = lease.since + delay
+        self._alarm.set_no_later_than(lease.renew_at)
+
+    def _renew_due(self) -> None:
+        now = self._loop.time()
+        for lease in self._leases:
+            if lease.renew_at <= now:
+                lease.renew_at = inf
+                self._context.spawn(self._renew(lease))
+        if (earliest := min((lease.renew_at for lease in self._leases), default=inf)) < inf:
+            self._alarm.set(earliest)
 
     async def _renew(self, lease: Lease) -> None:
         deadline = lease.deadline
@@ -106,7 +112,7 @@ class Renewer:
                     self._on_lost(slot)
             self._schedule(lease)
             return
-        self._forget(lease)
+        self._leases.discard(lease)
         for slot in lease.slots:
             self._expire(slot)
 

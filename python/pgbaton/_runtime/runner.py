@@ -47,6 +47,7 @@ class Runner:
     ) -> None:
         self.announce_at = 0
         """The control thread is told when only this many jobs are left waiting."""
+        self._slots = context.slots
         self._waiting = context.slots.waiting
         self._lifecycle = context.lifecycle
         self._threads = context.threads
@@ -123,14 +124,18 @@ class Runner:
             return
         run.interrupt = partial(post, self._app.loop, task.cancel)
         call = run_async if is_used() else awaited
+        began = time.monotonic()
         try:
             outcome = Stopped() if run.cancel_reason else await call(run, self._around)
         except Exception as error:  # raised by a tracer
             outcome = of_error(error)
         finally:
             self._app.forget(task)
+        run.seconds = time.monotonic() - began
         if following := end(run, outcome):
             self._app.spawn_handler(self._in_task(*following))
+        elif not self._app.has_tasks:
+            self._announce()
         elif not self._will_announce:  # after the other handlers that are ready
             self._will_announce = True
             self._app.loop.call_soon(self._announce)
@@ -138,11 +143,13 @@ class Runner:
     def _in_thread(self, call: Call | None) -> Callable[[], None]:
         while call is not None:
             run, end = call
+            began = time.monotonic()
             try:
                 with consuming(run) as note:
                     note(outcome := self._call(run))
             except BaseException as error:
                 outcome = of_error(error)
+            run.seconds = time.monotonic() - began
             call = end(run, outcome)
         return self._announce
 
@@ -218,6 +225,7 @@ class Runner:
                 goes_on = run.rest_started and isinstance(outcome, Completed)
                 ended.append((slot, run, outcome, goes_on, now))
                 if not goes_on:
+                    run.seconds = 0.0 if self._slots.is_shared(slot) else batch.call.seconds
                     closed.add(slot)
                     REGISTRY.leave(slot)
         if batch.trial and batch.needs_trial(of_call):

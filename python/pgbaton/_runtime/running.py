@@ -184,6 +184,8 @@ class Run:
     """The lease is lost, so the handler's outcome is not reported."""
     is_running: bool = True
     """The handler has not ended yet."""
+    seconds: float = 0.0
+    """For how long its handler used a slot; known once it has ended."""
     progress: dict[str, Any] = field(default_factory=dict)
     timer: TimerHandle | None = None
     interrupt: Callable[[], object] | None = None

@@ -77,7 +77,9 @@ class Slots:
     @property
     def is_idle(self) -> bool:
         """Whether no outcome is worth waiting for."""
-        return not self.arriving and next(self.awaited(), None) is None
+        if self.arriving or len(self.occupied) > len(self.hung):
+            return False
+        return not self.occupied or next(self.awaited(), None) is None
 
     @property
     def is_live(self) -> bool:
@@ -96,6 +98,9 @@ class Slots:
     def share(self, slot: Slot, is_shared: bool) -> None:
         """Sets whether the slot shares the capacity of another slot of its list."""
         (self._shared.add if is_shared else self._shared.discard)(slot)
+
+    def is_shared(self, slot: Slot) -> bool:
+        return slot in self._shared
 
     def vacate(self, slot: Slot) -> None:
         slot.runs.clear()

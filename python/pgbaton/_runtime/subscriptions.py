@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import Any
 
-from pgbaton._client.protocol import NarrowedSubscription, Subscription
+from pgbaton._client.protocol import FixedSubscriptions, NarrowedSubscription, Subscription
 from pgbaton._runtime.batches import jobs_per_slot
 from pgbaton._runtime.context import Context
 from pgbaton._runtime.running import Handler
@@ -23,9 +23,16 @@ class Subscriptions:
         self._handlers = context.handlers
         self._settings = context.settings
         self._can_start = can_start
+        self._last = FixedSubscriptions()
+        self._last_state: object = None
 
-    def of_queues(self, queues: Iterable[str]) -> list[Subscription]:
-        return [one for queue in queues for one in self._of_queue(queue)]
+    def of_queues(self, queues: Sequence[str]) -> Sequence[Subscription]:
+        """The same object as last time, unless the queues or their handlers' readiness differ."""
+        state = [(queue, *map(self._can_start, self._handlers.of_queue(queue))) for queue in queues]
+        if state != self._last_state:
+            self._last_state = state
+            self._last = FixedSubscriptions(one for name in queues for one in self._of_queue(name))
+        return self._last
 
     def of_handler(self, queue: str, handler: Handler) -> list[Subscription]:
         """For more jobs of this handler and of no other, without waiting for them."""

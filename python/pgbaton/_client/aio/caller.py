@@ -280,21 +280,42 @@ async def _execute(
     given: Required,
     jsonb_loader: type[Loader] = calls.JsonbLoader,
 ) -> tuple[list[str], Rows]:
-    # Our own cursor class, whatever the cursor factory of the caller's connection is.
-    async with psycopg.AsyncCursor(connection, row_factory=tuple_row) as cursor:
-        calls.adapt(cursor.adapters, jsonb_loader)
-        try:
-            statement = calls.statement(function, tuple(given))
+    statement = calls.statement(function, tuple(given))
+    try:
+        if isinstance(connection, AsyncWatchedConnection) and function == "report_and_claim":
+            return await _execute_claim(connection, statement, given, jsonb_loader)
+        async with _cursor(connection, jsonb_loader) as cursor:
             await cursor.execute(statement, given, binary=True)
             rows = await cursor.fetchall()  # first, because in a pipeline this waits for the result
-            result = cursor.pgresult  # cursor.description would look up each column's type
-            assert result is not None
-            return [(result.fname(n) or b"").decode() for n in range(result.nfields)], rows
-        except psycopg.Error as error:
-            ours = typed(error)
-            if ours is error:
-                raise
-            raise ours from error
+            return calls.column_names(cursor.pgresult), rows
+    except psycopg.Error as error:
+        ours = typed(error)
+        if ours is error:
+            raise
+        raise ours from error
+
+
+async def _execute_claim(
+    connection: AsyncWatchedConnection, statement: bytes, given: Required, loader: type[Loader]
+) -> tuple[list[str], Rows]:
+    """Reuses a cursor, which keeps its converters: a busy key costs one claim for each job."""
+    cursor = connection.claim_cursors.pop(loader, None) or _cursor(connection, loader)
+    await cursor.execute(statement, given, binary=True)
+    rows, result = await cursor.fetchall(), cursor.pgresult
+    assert result is not None
+    columns = calls.column_names(result)
+    result.clear()  # or the payloads would stay in memory
+    connection.claim_cursors[loader] = cursor
+    return columns, rows
+
+
+def _cursor(
+    connection: psycopg.AsyncConnection[Any], jsonb_loader: type[Loader]
+) -> psycopg.AsyncCursor[Any]:
+    """Our own cursor class, whatever the cursor factory of the caller's connection is."""
+    cursor = psycopg.AsyncCursor(connection, row_factory=tuple_row)
+    calls.adapt(cursor.adapters, jsonb_loader)
+    return cursor
 
 
 async def _check_once(connection: psycopg.AsyncConnection[Any] | DriverAdapter) -> None:

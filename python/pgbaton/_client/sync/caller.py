@@ -277,21 +277,40 @@ def _execute(
     given: Required,
     jsonb_loader: type[Loader] = calls.JsonbLoader,
 ) -> tuple[list[str], Rows]:
-    # Our own cursor class, whatever the cursor factory of the caller's connection is.
-    with psycopg.Cursor(connection, row_factory=tuple_row) as cursor:
-        calls.adapt(cursor.adapters, jsonb_loader)
-        try:
-            statement = calls.statement(function, tuple(given))
+    statement = calls.statement(function, tuple(given))
+    try:
+        if isinstance(connection, WatchedConnection) and function == "report_and_claim":
+            return _execute_claim(connection, statement, given, jsonb_loader)
+        with _cursor(connection, jsonb_loader) as cursor:
             cursor.execute(statement, given, binary=True)
             rows = cursor.fetchall()  # first, because in a pipeline this waits for the result
-            result = cursor.pgresult  # cursor.description would look up each column's type
-            assert result is not None
-            return [(result.fname(n) or b"").decode() for n in range(result.nfields)], rows
-        except psycopg.Error as error:
-            ours = typed(error)
-            if ours is error:
-                raise
-            raise ours from error
+            return calls.column_names(cursor.pgresult), rows
+    except psycopg.Error as error:
+        ours = typed(error)
+        if ours is error:
+            raise
+        raise ours from error
+
+
+def _execute_claim(
+    connection: WatchedConnection, statement: bytes, given: Required, loader: type[Loader]
+) -> tuple[list[str], Rows]:
+    """Reuses a cursor, which keeps its converters: a busy key costs one claim for each job."""
+    cursor = connection.claim_cursors.pop(loader, None) or _cursor(connection, loader)
+    cursor.execute(statement, given, binary=True)
+    rows, result = cursor.fetchall(), cursor.pgresult
+    assert result is not None
+    columns = calls.column_names(result)
+    result.clear()  # or the payloads would stay in memory
+    connection.claim_cursors[loader] = cursor
+    return columns, rows
+
+
+def _cursor(connection: psycopg.Connection[Any], jsonb_loader: type[Loader]) -> psycopg.Cursor[Any]:
+    """Our own cursor class, whatever the cursor factory of the caller's connection is."""
+    cursor = psycopg.Cursor(connection, row_factory=tuple_row)
+    calls.adapt(cursor.adapters, jsonb_loader)
+    return cursor
 
 
 def _check_once(connection: psycopg.Connection[Any] | DriverAdapter) -> None:
