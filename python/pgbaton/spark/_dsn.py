@@ -13,6 +13,7 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from pgbaton._client.calls import require_version
 from pgbaton._connection import dsn as _dsn
+from pgbaton._connection.loss import LOST, is_connection_lost
 from pgbaton.client import Client
 
 HAS_PROGRESS = "0.2.1.dev6"
@@ -162,9 +163,21 @@ class Target:
         return f"jdbc:postgresql://{host}:{self.port}/{quote(self.dbname, safe='')}?{query}"
 
 
+class _Connection(psycopg.Connection[Any]):
+    """Marks the error that broke it, for is_connection_lost."""
+
+    def wait(self, *arguments: Any, **options: Any) -> Any:
+        try:
+            return super().wait(*arguments, **options)
+        except psycopg.Error as error:
+            if self.broken and not is_connection_lost(error):
+                error.add_note(LOST)
+            raise
+
+
 def connected(conninfo: str) -> psycopg.Connection[Any]:
     """A connection in UTF-8, like Spark's strings, whatever the role or environment sets."""
-    return psycopg.connect(
+    return _Connection.connect(
         conninfo,
         client_encoding="UTF8",
         fallback_application_name="pgbaton",

@@ -12,6 +12,7 @@ from typing import NoReturn
 import psycopg
 from pyspark.errors import PySparkException
 
+from pgbaton._connection.loss import is_connection_lost
 from pgbaton.spark._compat import Py4JError
 
 # Encodes a refusal as text, which is all that Spark passes on.
@@ -187,6 +188,11 @@ _ADVICE = {
     ),
     r"\bMemoryError": "Pass a lower capacity, or raise spark.executor.pyspark.memory.",
 }
+
+
+def is_transient(error: psycopg.Error) -> bool:
+    """Whether a write may succeed on a new connection."""
+    return isinstance(error, psycopg.OperationalError) or is_connection_lost(error)
 
 
 def advice_for(error: str) -> str:

@@ -19,6 +19,7 @@ from pgbaton._util import ignored_keys
 from pgbaton.spark import _options
 from pgbaton.spark._compat import WriterCommitMessage
 from pgbaton.spark._dsn import Target
+from pgbaton.spark._errors import is_transient
 from pgbaton.spark._write import aside as _aside
 
 LABELS = {"priority", "job_type", "tags"}
@@ -169,7 +170,9 @@ def commit_all(commits: Sequence[Commit]) -> list[Counts]:
 
     try:
         attempt()
-    except psycopg.OperationalError:
+    except psycopg.Error as error:
+        if not is_transient(error):
+            raise
         attempt()
     return [counts[number] for number in range(len(commits))]
 

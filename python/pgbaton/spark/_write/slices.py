@@ -9,6 +9,7 @@ from typing import Any
 
 import psycopg
 
+from pgbaton.spark._errors import is_transient
 from pgbaton.spark._write.protocol import NO_TIME_LIMITS, Commit, Counts
 
 # Small enough to take well under a second, even if each row has a new key and a dedup id.
@@ -27,9 +28,9 @@ def commit_slices(commit: Commit, cut: Counts) -> Counts:
         try:
             with closing(commit.write.target.connect()) as connection:
                 progress.finish(connection)
-        except psycopg.OperationalError as error:
+        except psycopg.Error as error:
             is_stopped = error.sqlstate in ("55P03", "57014")  # lock_timeout, or cancelled
-            if is_stopped or progress.slice == failed_at:
+            if is_stopped or not is_transient(error) or progress.slice == failed_at:
                 raise
             failed_at = progress.slice
     inserted = sum(jobs for jobs, _ in progress.counts.values())

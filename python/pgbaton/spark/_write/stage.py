@@ -21,6 +21,7 @@ from pgbaton.spark._errors import (
     Refusal,
     Refused,
     RowRefused,
+    is_transient,
 )
 from pgbaton.spark._write import aside
 from pgbaton.spark._write.columns import (
@@ -77,7 +78,7 @@ class Stage:
             staged.refusal = str(error.refusal)
         except psycopg.Error as error:
             staged.refusal = str(Refusal.of(error))
-            if isinstance(error, psycopg.OperationalError):
+            if is_transient(error):
                 raise Refused(staged.refusal) from None  # Spark tries it again
         return staged
 
@@ -217,6 +218,6 @@ class Attempt:
 def _refusal(error: BadColumn | psycopg.DatabaseError) -> Refusal:
     if isinstance(error, BadColumn):
         return Refusal(BAD_ARGUMENT, str(error))
-    if isinstance(error, psycopg.OperationalError):
+    if is_transient(error):
         raise error
     return Refusal.of(error)

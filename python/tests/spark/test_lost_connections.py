@@ -1,0 +1,62 @@
+"""A write goes on after a lost connection, whatever its SQLSTATE. These tests need no JVM."""
+
+import select
+from contextlib import nullcontext
+from types import SimpleNamespace
+
+import psycopg
+import pyarrow as pa
+import pytest
+
+from pgbaton.spark._dsn import Target
+from pgbaton.spark._errors import Refused
+from pgbaton.spark._write import slices, stage
+from pgbaton.spark._write.protocol import Counts, Write, commit_all
+
+COUNTS = Counts(0, 0, 0, 0)
+
+
+@pytest.fixture
+def write(dsn):
+    return Write(Target.resolve(dsn), "q", "run", False, None, None, None)
+
+
+def lose(connection):
+    """The server ends the session with 25P03, which is no OperationalError."""
+    connection.execute("set idle_in_transaction_session_timeout = 1")
+    select.select([connection], [], [], 60)
+    connection.execute("select")
+
+
+def refuse(connection):
+    connection.execute("select 1 / 0")
+
+
+CASES = pytest.mark.parametrize(
+    ("fail", "expected"), [(lose, nullcontext()), (refuse, pytest.raises(psycopg.DataError))]
+)
+
+
+@CASES
+def test_a_commit(write, fail, expected):
+    steps = iter([fail, lambda connection: COUNTS])
+    commit = SimpleNamespace(write=write, execute=lambda connection: next(steps)(connection))
+    with expected:
+        assert commit_all([commit]) == [COUNTS]
+
+
+@CASES
+def test_a_slice(write, fail, expected, monkeypatch):
+    def commit_next(progress, connection):
+        progress.is_done = next(steps)(connection)
+
+    steps = iter([fail, lambda connection: True])
+    monkeypatch.setattr(slices._Progress, "_commit_next", commit_next)
+    with expected:
+        assert slices.commit_slices(SimpleNamespace(write=write), COUNTS) == COUNTS
+
+
+def test_a_task_fails_so_that_spark_repeats_it(write, monkeypatch):
+    monkeypatch.setattr(stage.Attempt, "_send", lambda attempt, chunk: lose(attempt._connection))
+    with pytest.raises(Refused, match="25P03"):
+        stage.Stage(write, [])._stage(iter([pa.RecordBatch.from_pydict({"payload": ["1"]})]))
