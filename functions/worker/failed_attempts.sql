@@ -3,6 +3,10 @@
 -- followed by a retry. job_id, message (up to 1,000 characters) and stack are of the first attempt; only the first 100
 -- rows have a stack.
 --
+-- Errors with different codes stay apart, and their cause ends with the codes, as in "HTTP # for order # [503]". A code
+-- is a number that follows a word such as status or errno, or always looks like an HTTP status. A number with more than
+-- 20 values in the period is taken for an id.
+--
 -- job_type and tags: only the jobs that a worker with this filter claims.
 -- Raises PB001, PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.failed_attempts(
@@ -20,6 +24,9 @@ as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
     v_tags constant text[] := pgbaton._normalize_tags(tags);
+    -- A number that is named as a code, or one that stands alone.
+    v_number constant text := '(?:\m|_)(?:status|code|statuscode|errorcode|errno|error|http|signal|sqlstate|ora)'
+        || '[ :=#("''-]{1,4}(\d\w{0,9})\M|(?<![[:word:].:/-])(\d+)(?![[:word:]-]|[.:]\d)';
     v_lane_ids integer[];
 begin
     perform pgbaton._require_action(v_queue, 'work');
@@ -49,14 +56,35 @@ begin
         ) as r on true
         where e.failed_at >= since and e.failed_at < coalesce(until, 'infinity') and j.lane_id = any (v_lane_ids)
         group by 1
+    ), normalized as materialized (
+        select m.*, pgbaton._error_cause(m.message) as cause from messages as m
+    ), numbers as (
+        select
+            m.*, n.place, coalesce(n.parts[1], n.parts[2]) as value,
+            n.parts[1] is not null or n.parts[2] ~ '^[345]\d\d$' as is_code,
+            dense_rank() over (partition by m.cause, n.place order by n.parts) as variant
+        from normalized as m
+        left join lateral regexp_matches(left(m.message, 300) collate "C", v_number, 'gi')
+            with ordinality as n (parts, place) on true
+    ), places as (
+        select n.*, bool_and(n.is_code) over w and max(n.variant) over w <= 20 as has_codes
+        from numbers as n
+        window w as (partition by n.cause, n.place)
+    ), coded as (
+        select
+            p.message, p.attempts, p.retries, p.first_at, p.job_id,
+            concat(p.cause, ' [' || string_agg(p.value, ' ' order by p.place) filter (where p.has_codes) || ']')
+            as cause
+        from places as p
+        group by p.message, p.attempts, p.retries, p.first_at, p.job_id, p.cause
     ), causes as (
         select
-            pgbaton._error_cause(m.message) as cause, sum(m.attempts)::bigint as attempts,
+            m.cause, sum(m.attempts)::bigint as attempts,
             sum(m.retries)::bigint as retries, min(m.first_at) as first_at,
             (array_agg(m.job_id order by m.first_at, m.job_id))[1] as job_id,
             (array_agg(m.message order by m.first_at, m.job_id))[1] as message,
             row_number() over (order by sum(m.attempts) desc, min(m.first_at), min(m.job_id)) as rank
-        from messages as m
+        from coded as m
         group by 1
     )
     select c.cause collate "default", c.attempts, c.retries, c.job_id, c.message, (

@@ -1,8 +1,8 @@
 -- For the supervisor of a worker process that has died: takes the jobs of the workers that ran in it, and returns how
--- many they held. A single job is taken as the cause: it loses the attempt, and fails with error_message if that was
--- its last. Several jobs go back to their places without losing an attempt, so the supervisor must then run jobs one at
--- a time to find the cause. The audit log gets a row for each queue in which they held jobs; a call that finds
--- none changes nothing, so it can be repeated.
+-- many they held. A single job is taken as the cause: its attempt fails with error_message, and it runs again at once
+-- if it has another. Several jobs go back to their places without losing an attempt, so the supervisor must then run
+-- jobs one at a time to find the cause. The audit log gets a row for each queue in which they held jobs.
+-- A call that finds none changes nothing, so it can be repeated.
 -- Raises PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.report_crash(worker_ids text[], error_message text)
 returns integer
@@ -18,6 +18,7 @@ declare
     v_worker_id text;
     v_spans pgbaton.span[] := '{}';
     v_jobs bigint;
+    v_span pgbaton.span;
 begin
     perform pgbaton._check_flat('worker_ids', array_ndims(worker_ids)), pgbaton._check_messages(array[error_message]);
     foreach v_worker_id in array coalesce(worker_ids, '{null}') loop
@@ -36,6 +37,16 @@ begin
     );
     if v_jobs = 1 then
         perform pgbaton._recover(v_spans, error_message);
+        v_span := v_spans[1];
+        -- _recover records the error only for a last attempt.
+        if (pgbaton._live_span(v_span.lo)).state <> 'failed' then
+            insert into pgbaton.job_error (job_id, failed_at, day, attempt, worker_id, message, claimed_at)
+            values (
+                v_span.lo, pgbaton._now(), v_span.day, v_span.attempt, v_span.worker_id,
+                pgbaton._truncate_text(error_message, 1048576), v_span.claimed_at
+            );
+            perform pgbaton._record_errors(v_spans, common_message => error_message, is_retry => true);
+        end if;
     elsif v_jobs > 1 then
         perform pgbaton._recover(
             array(select s::pgbaton.span from unnest(v_spans) as s where s.state = 'cancelling'), error_message

@@ -781,7 +781,7 @@ class FailedAttempts:
     """The attempts that failed with similar errors."""
 
     cause: str
-    """The start of the error, with # for each number, UUID and email address."""
+    """The start of the error, with # for each number, UUID and email address, and its codes."""
     attempts: int
     retries: int
     """How many of them were followed by a retry."""
