@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import logging
 import pickle
+import re
 import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
@@ -26,6 +27,7 @@ from pgbaton._serde.json_text import JsonText
 log = logging.getLogger("pgbaton.worker")
 
 MAX_MESSAGE = 8000
+LONG_NUMBER = re.compile(r"(?<!\d)\d{1000}|\d[eE][+-]?\d{3,}(?:[,\]}\s]|$)")
 WORK_DONE = "the handler's work was done"
 UNSTORED = f"{WORK_DONE}, but its result could not be stored"
 """Also the note of an exception that was raised while a result was encoded."""
@@ -109,6 +111,14 @@ class Completed:
 
     result: JsonText | None = None
 
+    @property
+    def may_be_refused(self) -> bool:
+        """False if the result is surely within the server's limits of size, depth and digits."""
+        text = self.result or ""
+        if len(text) > 500_000 or text.count("[") + text.count("{") > 500:
+            return True
+        return LONG_NUMBER.search(text) is not None
+
 
 @dataclass(frozen=True, slots=True)
 class Failed:
@@ -170,11 +180,21 @@ def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
         return Released(ruling.delay)
     retry_in = ruling.after if isinstance(ruling, Retry) else None
     permanent = isinstance(ruling, Fail) and ruling.permanent
-    report = ""
-    if not isinstance(error, Retry):
-        report = cleaned("".join(report_of(error)[-30:]))
+    report = "" if isinstance(error, Retry) else _traceback(error)
     kind, is_requested = type_name(type(error)), isinstance(ruling, Retry)
     return Failed(message_of(error), permanent, retry_in, report, error, kind, is_requested)
+
+
+def with_cause(outcome: Outcome) -> Outcome:
+    """Adds the traceback of a Retry that was raised for another exception."""
+    if not (isinstance(outcome, Failed) and isinstance(error := outcome.error, Retry)):
+        return outcome
+    cause = error.__cause__ if error.__suppress_context__ else error.__context__
+    return outcome if cause is None else replace(outcome, report=_traceback(error))
+
+
+def _traceback(error: BaseException) -> str:
+    return cleaned("".join(report_of(error)[-30:]))
 
 
 def check_rules(rules: Rules | None) -> None:

@@ -175,6 +175,8 @@ class Run:
     """Shared by the jobs of a list, so that they come back together."""
     is_suspect: bool = False
     """One of the jobs of its list made that list fail."""
+    is_held_back: bool = False
+    """The server may refuse the result before it, so it is released unless it has started."""
     is_paused: bool = False
     """Its key or queue was paused: it is released unless it has started."""
     cancel_reason: str | None = None
@@ -203,6 +205,8 @@ class Run:
         if outcome is NO_RESULT and self.cancel_reason is None:
             return outcome
         outcome = self.interpret(outcome)
+        if self.next is not None and isinstance(outcome, Completed) and outcome.may_be_refused:
+            self.next.is_held_back = True
         if self.cancel_reason == "expired" and isinstance(outcome, Stopped):
             self.is_lost = True  # the server recovers the job, as after a crash
         return outcome

@@ -41,6 +41,8 @@ class Settings:
     jsonb_loader: type[JsonbLoader] = JsonbLoader
     retry_unstorable: bool = True
     """Whether a job runs again if the server refuses its result."""
+    keep_retry_stacks: bool = False
+    """Whether keep_stacks includes a Retry that another exception caused."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,6 +10,7 @@ from pgbaton._client.protocol import FixedSubscriptions, NarrowedSubscription, S
 from pgbaton._runtime.batches import jobs_per_slot
 from pgbaton._runtime.context import Context
 from pgbaton._runtime.running import Handler
+from pgbaton._runtime.settings import Settings
 from pgbaton._serde.arguments import interval
 
 MAX_CLAIM = 100_000
@@ -44,7 +45,9 @@ class Subscriptions:
         ready = {kind: one for kind, one in handlers.items() if self._can_start(one)}
         if len(ready) == len(handlers) and not any(one.max_wait for one in ready.values()):
             return self._handlers.subscriptions([queue])
-        return [self._one(queue, kind, self._wait_of(one)) for kind, one in ready.items()]
+        return [
+            self._one(queue, kind, list_options(one, self._settings)) for kind, one in ready.items()
+        ]
 
     def _one(self, queue: str, job_type: str | None, options: dict[str, Any]) -> Subscription:
         if job_type is None and (others := self._handlers.by_job_type(queue).keys() - {None}):
@@ -53,15 +56,15 @@ class Subscriptions:
         subscription.options = options
         return subscription
 
-    def _wait_of(self, handler: Handler) -> dict[str, Any]:
-        """The options by which the server keeps jobs unclaimed while their list fills."""
-        settings = self._settings
-        if not handler.max_wait or settings.burst:
-            return {}
-        per_key = settings.key_batch_size if handler.key_batches else 1
-        room = settings.capacity * jobs_per_slot(handler, settings.capacity) * per_key
-        return {
-            "min_jobs": min(handler.max_size or 1, room, settings.max_jobs or room, MAX_CLAIM),
-            "jobs_per_key": per_key,
-            "max_wait": interval(timedelta(seconds=handler.max_wait)),
-        }
+
+def list_options(handler: Handler, settings: Settings) -> dict[str, Any]:
+    """The options by which the server keeps jobs unclaimed while their list fills."""
+    if not handler.max_wait or settings.burst:
+        return {}
+    per_key = settings.key_batch_size if handler.key_batches else 1
+    room = settings.capacity * jobs_per_slot(handler, settings.capacity) * per_key
+    return {
+        "min_jobs": min(handler.max_size or 1, room, settings.max_jobs or room, MAX_CLAIM),
+        "jobs_per_key": per_key,
+        "max_wait": interval(timedelta(seconds=handler.max_wait)),
+    }

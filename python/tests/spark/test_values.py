@@ -1,5 +1,6 @@
 """Payloads and results in the Worker of `process`. These tests need no JVM."""
 
+import json
 import math
 import threading
 from collections import Counter
@@ -104,6 +105,42 @@ def test_an_encoder_that_raises(dsn, client, kind):
     assert "the handler's work was done" in bad.error_message
 
 
+@pytest.mark.parametrize("mode", ["thread", "async", "batch"])
+def test_a_refused_result_ends_its_key_batch(dsn, client, mode):
+    results = {
+        "large": "x" * 2**24,
+        "deep": json.loads("[" * 502 + "]" * 502),
+        "long": 10**4000,
+        "exponent": Decimal("1e4000"),
+        "accepted": "x" * 2**20,
+    }
+    client.update_queue("mail", policy="fifo")
+    for key in results:
+        client.enqueue_batch("mail", [{"value": key}, {"value": f"after {key}"}], [key, key])
+    calls, worker = [], SparkWorker(dsn, key_batch_size=10)
+    register(worker, mode, lambda name: calls.append(name) or results.get(name))
+    assert worker.run(burst=True).failed == 4
+    assert sorted(calls) == sorted([*results, "after accepted"])
+
+
+def test_a_retry_keeps_the_traceback_of_its_cause(dsn, client):
+    worker = SparkWorker(dsn)
+
+    @worker.handler("mail")
+    def send(job):
+        try:
+            raise ConnectionError("reset")
+        except ConnectionError as error:
+            raise Retry("down") from (error if job.payload else None)
+
+    ids = client.enqueue_batch("mail", [True, False])
+    worker.run(burst=True)
+    caused, plain = (client.job_attempts(job)[0].error_stack for job in ids)
+    assert "ConnectionError: reset" in caused
+    assert ", in send" in caused
+    assert plain is None
+
+
 def test_a_shutdown_does_not_release_a_job_whose_work_was_done(dsn, client):
     worker = SparkWorker(dsn)
 
@@ -183,6 +220,10 @@ def test_a_task_keeps_its_annotations_and_its_codec(dsn, client):
         (pd.Timestamp(1001, tz=UTC), '"1970-01-01T00:00:00.000001+00:00"'),
         (pd.Timedelta(hours=-25), "\"INTERVAL '-1 01:00:00' DAY TO SECOND\""),
         (np.timedelta64(1000, "ns"), "\"INTERVAL '0 00:00:00.000001' DAY TO SECOND\""),
+        (np.ma.masked_equal([[1, 2], [3, 1]], 1), "[[null,2],[3,null]]"),
+        ([np.ma.masked, np.ma.array(1, mask=True)], "[null,null]"),
+        (np.ma.array([(1, 2)], "i4,i4", mask=[(0, 1)]), "[[1,null]]"),
+        (np.eye(1).view(np.matrix), "[[1.0]]"),
         (UUID(int=1), '"00000000-0000-0000-0000-000000000001"'),
     ],
 )

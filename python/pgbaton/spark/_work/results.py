@@ -39,8 +39,12 @@ def result_text(value: Any) -> JsonText:
 def builtin(value: Any) -> Any:
     """The Python value of a numpy or pandas one; raises TypeError for all others."""
     # Importing them would slow the start of every worker.
+    if (ma := sys.modules.get("numpy.ma")) and value is ma.masked:
+        return None
     if np := sys.modules.get("numpy"):
         if isinstance(value, np.ndarray):
+            if isinstance(value, np.matrix) or value.dtype.names:  # their items are arrays again
+                return value.tolist()
             return list(value) if value.ndim else value[()]
         if isinstance(value, np.datetime64 | np.timedelta64):
             if isinstance(value.item(), int):  # a unit that Python lacks

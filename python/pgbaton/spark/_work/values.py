@@ -26,7 +26,7 @@ class SparkWorker(Worker):
     def __init__(self, dsn: Dsn, *, payload_type: DataType | None = None, **options: Any) -> None:
         super().__init__(dsn, **options)
         self._coding = SparkCoding(self._coding.encode, self._coding.decode, payload_type)
-        self._settings = replace(self._settings, retry_unstorable=False)
+        self._settings = replace(self._settings, retry_unstorable=False, keep_retry_stacks=True)
         if payload_type is not None:
             self._settings = replace(self._settings, jsonb_loader=DecimalLoader)
 
