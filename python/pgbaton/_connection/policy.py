@@ -420,7 +420,7 @@ def _in_thread(work: Callable[[], T]) -> Future[T]:
             future.set_exception(error)
 
     try:
-        threading.Thread(target=copy_context().run, args=[run], daemon=True).start()
+        threading.Thread(target=copy_context().run, args=[run], name="pgbaton", daemon=True).start()
     except RuntimeError as error:  # out of threads, or in an exit handler
         future.set_exception(psycopg.OperationalError(f"the server is slow to respond: {error}"))
     return future

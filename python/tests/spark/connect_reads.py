@@ -5,12 +5,16 @@ from __future__ import annotations
 import json
 import os
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from drivers import steps
+from drivers import Work, steps, until
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
 
+from pgbaton import Client
 from pgbaton.demo import java_for_spark
 from pgbaton.errors import UnknownQueue
 from pgbaton.spark import (
@@ -62,6 +66,7 @@ def main(dsn: str, empty_dsn: str, folder: str) -> dict[str, Any]:
         )
         query.awaitTermination()
         found["streamed"] = spark.read.parquet(f"{folder}/ended").count()
+        found["idle calls"] = [idle_call(spark, dsn, cancels) for cancels in (False, True)]
         spark.stop()
     return {**found, **enqueued}
 
@@ -81,6 +86,20 @@ def enqueued_twice(spark: SparkSession, dsn: str) -> dict[str, Any]:
     except UnknownQueue as error:
         refusal = f"UnknownQueue: {error.diag.message_primary}"
     return {"enqueued": counts, "refusal": refusal}
+
+
+def idle_call(spark: SparkSession, dsn: str, cancels: bool) -> str:
+    """What `process` raises if it is interrupted, or its job goes away, while it has no task."""
+    with Client(dsn) as client, ThreadPoolExecutor(1) as thread:
+        job = client.enqueue_job("mail", run_at=datetime.now(UTC) + timedelta(hours=1))
+        call = Work(thread.submit(process, spark, dsn, "mail", print, horizon=timedelta(days=1)))
+        try:
+            until(lambda: any("placeholder" in each.name for each in threading.enumerate()), call)
+            if cancels:
+                until(lambda: not spark.interruptAll() and call.future.done())
+        finally:
+            client.cancel_jobs(job_ids=[job])
+        return str(call.future.exception() or "")
 
 
 def filtered(spark: SparkSession, dsn: str, kind: str) -> dict[str, list[int]]:

@@ -57,6 +57,8 @@ def test_all_ways_of_reading_agree_and_a_run_comes_once(
         }
     assert (found["pending"], found["blocked"], found["acked"]) == (10, 0, 6)
     assert (found["processed"], found["streamed"]) == (4, 40)
+    assert found["idle calls"][0] == ""
+    assert "OPERATION_CANCELED" in found["idle calls"][1]
     assert found["enqueued"] == [[2000, 0], [0, 2000]]
     assert found["refusal"] == 'UnknownQueue: queue "nope" does not exist'
     with psycopg.connect(empty_dsn, autocommit=True) as other:

@@ -33,7 +33,10 @@ def start(spark, dsn, client):
 
 
 def active_jobs(spark):
-    return list(spark.sparkContext.statusTracker().getActiveJobsIds())
+    """Those with a task that runs or waits for a slot."""
+    tracker = spark.sparkContext.statusTracker()
+    stages = filter(None, map(tracker.getStageInfo, tracker.getActiveStageIds()))
+    return [stage for stage in stages if stage.numCompletedTasks < stage.numTasks]
 
 
 def test_a_backoff_is_explained_and_frees_the_slots(
@@ -97,6 +100,18 @@ def test_a_later_step_of_a_workflow_leaves_the_slots_to_an_earlier_one(
     until(lambda: not active_jobs(spark), reports)
     assert start("q", lambda job: None).result().completed == 1
     assert reports.result().completed == 1
+
+
+def test_a_list_fills_without_a_task(spark, client, start, tmp_path):
+    client.enqueue_job("q", singleton_key="a")
+    opened = tmp_path / "open"
+    call = start(
+        "q", lambda jobs: None, max_size=2, max_wait=HOUR, lifespan=lambda: opened.open("w")
+    )
+    until(opened.exists, call)
+    until(lambda: not active_jobs(spark), call)
+    client.enqueue_job("q", singleton_key="b")
+    assert call.result().completed == 2
 
 
 def test_a_task_starts_beside_one_that_is_busy(client, start, tmp_path):

@@ -1,9 +1,11 @@
 """Each feature once. This file runs on every supported version of PySpark."""
 
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import psycopg
 import pytest
+from drivers import Work, until
 from internals import spark_commits
 from pyspark.sql import functions as F
 
@@ -43,6 +45,42 @@ def test_process(spark, dsn, conn, queues):
     conn.execute("select pgbaton.update_queue('orders', max_attempts => 1)")
     done = queue.process(spark, dsn, "orders", lambda job: 4 // job.payload, tasks=1)
     assert (done.completed, done.failed, done.blocked) == (2, 1, 1)
+
+
+@pytest.mark.parametrize("how", ["all", "group", "tag"])
+def test_a_call_without_a_task_can_be_cancelled(spark, dsn, conn, queues, how):
+    context, has_session_tags = spark.sparkContext, not spark.version.startswith("3.")
+    conn.execute("select pgbaton.enqueue_job('mail', run_at => now() + interval '1 hour')")
+
+    def call():
+        context.setJobGroup(dsn, "a notebook's cell")
+        context.addJobTag("cell")
+        queue.process(spark, dsn, "mail", print, horizon=timedelta(days=1))
+
+    def is_idle():
+        context._jsc.sc().listenerBus().waitUntilEmpty()
+        tracker = context.statusTracker()
+        stages = map(tracker.getStageInfo, tracker.getActiveStageIds())
+        if not any(each.numCompletedTasks and "countAsync" in each.name for each in stages):
+            return False
+        return context._jsc.sc().dagScheduler().runningStages().size() == 1
+
+    with ThreadPoolExecutor(1) as thread:
+        work = Work(thread.submit(call))
+        try:
+            until(is_idle, work)
+            if how == "all":
+                context.cancelAllJobs()
+            elif how == "group":
+                context.cancelJobGroup(dsn)
+            elif has_session_tags:
+                spark.interruptAll()
+            else:
+                context.cancelJobsWithTag("cell")
+            with pytest.raises(Exception, match="cancelled"):
+                work.result()
+        finally:
+            conn.execute("select pgbaton.pause_queue('mail')")
 
 
 def test_any_text_arrives_and_a_run_id_belongs_to_its_queue(spark, dsn, conn, queues, method):

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import importlib
 import inspect
+import logging
 import os
+import sys
 import threading
-import time
+from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, suppress
-from dataclasses import replace
+from dataclasses import astuple, replace
 from functools import partial
+from math import inf
 from multiprocessing.connection import Connection
 from typing import Any, NoReturn
 
@@ -20,36 +24,63 @@ from pyspark import cloudpickle
 from pgbaton._runtime.application import post
 from pgbaton._runtime.frames import is_raised_by_us, report_of
 from pgbaton._runtime.hooks import as_context_manager, is_asynchronous
+from pgbaton._runtime.lifecycle import resident_memory
 from pgbaton._runtime.outcomes import cleaned, message_of
-from pgbaton._runtime.output import buffer_by_line, flush_output
+from pgbaton._runtime.output import buffer_by_line, flush_files, flush_output
 from pgbaton._runtime.registry import REGISTRY
 from pgbaton._runtime.restart import finalize
 from pgbaton._runtime.supervisor import Supervisor
-from pgbaton.spark._work.shipping import Accumulators
+from pgbaton.spark._work.daemons import working_daemons
+from pgbaton.spark._work.notices import Notice
+from pgbaton.spark._work.shipping import Accumulators, forget_shared_variables
 from pgbaton.spark._work.spec import LIFESPAN_ADVICE, WorkerSpec
+from pgbaton.spark._work.timeouts import Timeouts
 from pgbaton.spark._work.worker_process import Assignment, Exit, Message
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
 
 SAMPLE_SECONDS = 0.1
 DAEMON_SECONDS = 2.0
-"""How long the user's daemon threads, such as a sender, may go on after the last job."""
+"""How long to wait for daemon threads before keeping the process for them, or warning of them."""
+FLUSH_ADVICE = "If they buffer work, flush it at the end of lifespan"
+log = logging.getLogger("pgbaton.spark")
 
 
 def main(descriptor: int) -> NoReturn:
     os.set_inheritable(descriptor, False)
     buffer_by_line()
     pipe = Connection(descriptor)
-    Child(pipe, pipe.recv()).run()
+    runner = asyncio.Runner()  # one loop, since a module's clients may be bound to it
+    child = Child(pipe, runner, pipe.recv())
+    while child.run() and (assignment := _next_assignment(pipe)):
+        child = Child(pipe, runner, assignment, child.jobs)
+    child.finish()
     flush_output()
     os._exit(0)
+
+
+def _next_assignment(pipe: Connection) -> Assignment | None:
+    """None when Spark's Python worker has ended."""
+    forget_shared_variables()
+    with suppress(EOFError, OSError):
+        while not isinstance(message := pipe.recv(), Assignment):
+            if isinstance(message, list):
+                sys.path[:] = dict.fromkeys([*message, *sys.path])
+                importlib.invalidate_caches()
+        return message
+    return None
 
 
 class Child:
     """Runs one Worker, and tells the task whether it has jobs and how it ended."""
 
-    def __init__(self, pipe: Connection, assignment: Assignment) -> None:
+    def __init__(
+        self, pipe: Connection, runner: asyncio.Runner, assignment: Assignment, jobs: int = 0
+    ) -> None:
+        self.jobs = jobs
+        """How many this process has run."""
         self._pipe = pipe
+        self._runner = runner
         self._assignment = assignment
         self._accumulators = Accumulators(assignment.accumulators)
         self._sending = threading.RLock()
@@ -57,24 +88,59 @@ class Child:
         self._has_started = False
         self._activity: Message | None = None
         self._outcomes = 0
+        self._notices: deque[Notice] = deque()
+        self._timeouts = Timeouts(self._notices.append)
+        self._server: threading.Thread | None = None
+        self._is_kept = self._is_at_limit = False
+        self._shutdown_seconds = DAEMON_SECONDS
 
-    def run(self) -> None:
+    def run(self) -> bool:
+        """Returns whether the process stays for the next task, because its threads have work."""
+        ended = self._run_worker()
+        self._send_additions()
+        self._send_notices()
+        self._send(self._failure or ended)
+        if self._is_at_limit or not REGISTRY.is_empty:
+            return False
+        if not (names := working_daemons(DAEMON_SECONDS)):
+            return False
+        message = (
+            f"daemon threads outlive their worker: {_listed(names)}. They run on until Spark ends"
+            f" its Python worker: after an idle minute, or with the executor. {FLUSH_ADVICE}"
+        )
+        self._is_kept = True
+        if self._server is not None:
+            self._server.join()
+        flush_files()
+        self._send_additions()
+        self._send(Notice("warning", message))
+        self._send("kept")
+        return True
+
+    def finish(self) -> None:
+        """The steps of the interpreter's exit."""
+        # The job of a handler that still runs was released, so that handler must die at once.
+        if may_wait := REGISTRY.is_empty:
+            self._runner.close()
+            finalize(self._shutdown_seconds)
+        if names := working_daemons(DAEMON_SECONDS if may_wait else 0):
+            message = f"daemon threads ended with their process: {_listed(names)}. {FLUSH_ADVICE}"
+            log.warning("pgbaton: %s", message)
+            self._send(Notice("warning", message))
+        if may_wait:
+            self._send_additions()
+
+    def _run_worker(self) -> Exit:
         self._assignment.task.restore()
         try:
             spec, dsn = self._assignment.spec.load(), self._assignment.dsn.load()
         except BaseException as error:
-            return self._send(_failure("the executors cannot load the handler", error, True))
+            return _failure("the executors cannot load the handler", error, True)
+        self._shutdown_seconds = max(DAEMON_SECONDS, spec.shutdown_seconds)
         try:
-            ended = Exit(asyncio.run(self._work(spec, dsn)))
+            return Exit(self._runner.run(self._work(spec, dsn)))
         except BaseException as error:
-            ended = _failure("a worker failed", error)
-        self._send_additions()
-        self._send(self._failure or ended)
-        # The job of a handler that still runs was released, so that handler must die at once.
-        if REGISTRY.is_empty:
-            _wait_for_daemons()
-            finalize(max(DAEMON_SECONDS, spec.shutdown_seconds))
-            self._send_additions()
+            return _failure("a worker failed", error)
 
     async def _work(self, spec: WorkerSpec, dsn: Any) -> int:
         handler = spec.handler
@@ -84,10 +150,17 @@ class Child:
         worker = spec.build(dsn, self._assignment.worker_id, self._assignment.isolated_jobs)
         if self._assignment.accumulators:
             worker.around(self._accumulating)
-        threading.Thread(
+        if spec.handler_options["timeout"] or (isinstance(handler, Task) and handler.timeout):
+            worker.around(self._timeouts.around)
+        self._server = threading.Thread(
             target=self._serve, args=[worker], name="pgbaton-task", daemon=True
-        ).start()
-        return (await worker.run_async()).completed
+        )
+        self._server.start()
+        counts = await worker.run_async()
+        self.jobs += sum(astuple(counts))
+        jobs, memory = (spec.worker_options.get(name) or inf for name in ("max_jobs", "max_memory"))
+        self._is_at_limit = self.jobs >= jobs or resident_memory() > memory
+        return counts.completed
 
     async def _lifespan(self, make: Callable[[], Any] | None) -> AsyncIterator[Any]:
         stack = AsyncExitStack()
@@ -130,7 +203,7 @@ class Child:
         """Obeys the task until it asks for a stop, or is gone."""
         told = None
         with suppress(EOFError, OSError):
-            while True:
+            while not self._is_kept:
                 request = self._pipe.recv() if self._pipe.poll(SAMPLE_SECONDS) else None
                 if request == "stop":
                     break
@@ -140,6 +213,7 @@ class Child:
                         post(run.loop, run.lifecycle.retire, "has nothing to run")
                 if self._activity is not None and self._activity != told:
                     self._send(told := self._activity)
+                self._send_notices()
         worker.stop()
 
     def _sample(self, run: Supervisor) -> None:
@@ -148,6 +222,12 @@ class Child:
         is_idle = all(each.context.slots.is_idle for each in run.consumers)
         self._activity = "idle" if is_idle and outcomes == self._outcomes else "busy"
         self._outcomes = outcomes
+        self._timeouts.look_at(slot for each in run.consumers for slot in each.context.slots.hung)
+
+    def _send_notices(self) -> None:
+        with self._sending:
+            while self._notices:
+                self._send(self._notices.popleft())
 
     def _send_additions(self) -> None:
         with self._sending:
@@ -184,8 +264,6 @@ def _failure(what: str, error: BaseException, is_fatal: bool = False) -> Exit:
     return Exit(error=text, is_fatal=is_fatal)
 
 
-def _wait_for_daemons() -> None:
-    deadline = time.monotonic() + DAEMON_SECONDS
-    for thread in threading.enumerate():
-        if thread.daemon and not thread.name.startswith(("pgbaton", "Dummy-")):
-            thread.join(max(0.0, deadline - time.monotonic()))
+def _listed(names: list[str]) -> str:
+    more = f" and {len(names) - 3} more" if len(names) > 3 else ""
+    return ", ".join(repr(name[:100]) for name in names[:3]) + more

@@ -18,6 +18,7 @@ from pgbaton._connection.policy import Dsn, resolve
 from pgbaton.client import Client
 from pgbaton.models import FailedAttempts, JobProgress, JobStatus
 from pgbaton.spark._dsn import HAS_PROGRESS, Target
+from pgbaton.spark._work.notices import Inbox
 from pgbaton.spark._work.plan import Plan
 
 HEARTBEAT_SECONDS = 5.0
@@ -44,6 +45,7 @@ class Database:
         self._has_reasons = True
         self._reading = Client(self.dsn)
         self._beating = Client(self.dsn)  # a long count must not delay a heartbeat
+        self.inbox = Inbox(self._reading, plan.driver_id)
 
     def progress(self, since: datetime | None = None, quick: bool = False) -> list[JobProgress]:
         read = partial(self._reading.queue_progress, self._plan.queues)
@@ -57,8 +59,8 @@ class Database:
         """Some live jobs of the queues, whatever their type and tags."""
         return self._reading.queue_progress(self._plan.queues, quick=True)
 
-    def is_work_due(self) -> bool:
-        return self._plan.is_work_due(self._reading, self._plan.driver_id)
+    def due_in(self) -> float:
+        return self._plan.due_in(self._reading, self._plan.driver_id)
 
     def statuses(self, rows: Sequence[JobProgress]) -> dict[int, JobStatus]:
         """Those of the rows' examples, by id."""

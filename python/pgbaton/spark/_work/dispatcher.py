@@ -11,13 +11,14 @@ from typing import Any
 import psycopg
 from pyspark.errors import PythonException
 
+from pgbaton._connection.idle import LOCKED_POLL
 from pgbaton._runtime.retry import passes
 from pgbaton._util.text import printable_lines
 from pgbaton.spark._errors import advice_for
 from pgbaton.spark._remaining import UNFINISHED, count
 from pgbaton.spark._work.database import Database
 from pgbaton.spark._work.monitor import Monitor, State
-from pgbaton.spark._work.plan import Plan, Report, pause_after
+from pgbaton.spark._work.plan import LEAD, Plan, Report, pause_after
 from pgbaton.spark._work.task_pool import TaskPool
 
 CHECK_SECONDS = 0.1
@@ -41,6 +42,7 @@ class Dispatcher:
     """As the tasks report it."""
     _failed_starts: int = 0
     _retry_at: float = 0.0
+    _lead_seconds: float = 0.0
     _has_worked: bool = False
     _error: str | None = None
     _fatal_error: str | None = None
@@ -69,7 +71,8 @@ class Dispatcher:
             with ExitStack() as stack:
                 for database in self.databases:
                     stack.enter_context(database.registered(self.deadline))
-                self.pool.start()
+                stack.callback(self.pool.placeholder.close)
+                self.pool.start(is_early=True)  # so that a wrong set-up shows at once
                 self._dispatch()
             self._await_tasks()
         finally:
@@ -83,6 +86,7 @@ class Dispatcher:
         while not self._fatal_error and time.monotonic() < self.deadline:
             if self.pool.is_session_stopped:
                 raise RuntimeError("the Spark session was stopped before the queues were drained")
+            self.pool.placeholder.check()
             is_streaming = self._is_streaming()  # first, so that its last jobs are counted
             started = time.monotonic()
             demands = [self._demand(database) for database in self.databases]
@@ -91,7 +95,9 @@ class Dispatcher:
             pause = pause_after(time.monotonic() - started, CHECK_SECONDS)
             wanted = min(sum(demand or 0 for demand in demands), self._allowed_tasks())
             while len(self.pool.active) < wanted:
-                self.pool.start()
+                self.pool.start(is_early=not self.pool.active)
+            if not self.pool.active:
+                self.pool.placeholder.hold()
             self.monitor.watch(is_idle=not self.pool.active)
             self._collect(min(pause, self.deadline - time.monotonic()))
 
@@ -101,7 +107,7 @@ class Dispatcher:
     def _demand(self, database: Database) -> int | None:
         """How many tasks could have a job, if more are of use; None if the database is drained."""
         try:
-            if len(self.pool.active) < self._allowed_tasks() and database.is_work_due():
+            if len(self.pool.active) < self._allowed_tasks() and self._is_due(database):
                 rows = database.progress()
                 jobs = max(1, count(rows, "ready", "running"))
             else:
@@ -111,6 +117,11 @@ class Dispatcher:
                 raise
             return 0  # the heartbeat logs an outage
         return jobs if count(rows, *UNFINISHED) else None
+
+    def _is_due(self, database: Database) -> bool:
+        """One task starts ahead, so that a retry need not wait for its worker to start."""
+        seconds = database.due_in()  # LOCKED_POLL only says to ask again
+        return not seconds or (not self.pool.active and LOCKED_POLL < seconds <= self._lead_seconds)
 
     def _await_tasks(self) -> None:
         """Tasks that wait for a slot, or cannot reach the database, do not stop by themselves."""
@@ -135,8 +146,8 @@ class Dispatcher:
         """Workers that cannot start fail the call only if no other task does the work."""
         self.completed += report.completed
         self._fatal_error = self._fatal_error or report.fatal_error
-        for crash in report.crashes:
-            self.monitor.warn(crash)
+        self._lead_seconds = LEAD * report.start_seconds or self._lead_seconds
+        self.monitor.note(report.notices, report.crashes)
         if report.has_worked or report.crashes:
             self._has_worked, self._failed_starts = True, 0
         if report.error is not None:

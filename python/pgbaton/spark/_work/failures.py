@@ -23,7 +23,7 @@ log = logging.getLogger("pgbaton.spark")
 
 
 class Failures:
-    """They are read from the database, since a running task cannot talk to the driver."""
+    """They are read from the database, so they outlast a lost task."""
 
     def __init__(self, databases: Sequence[Database]) -> None:
         self.retries = 0
@@ -46,6 +46,12 @@ class Failures:
         rows = self._read(None)
         self.retries = self._settled_retries + sum(row.retries for row in rows)
         self.causes = _merged([*self._settled, *rows])
+
+    def add_retry(self, job_id: int, message: str) -> None:
+        """Counts an attempt that the database has no error for, from the next refresh on."""
+        row = FailedAttempts(message, 1, 1, job_id, message, None)
+        self._settled = _merged([*self._settled, row])
+        self._settled_retries += 1
 
     def _read(self, until: float | None) -> list[FailedAttempts]:
         rows = []

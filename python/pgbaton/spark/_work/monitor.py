@@ -16,10 +16,17 @@ from pgbaton.spark._errors import advice_for, shortened
 from pgbaton.spark._remaining import UNFINISHED, blocked_by, count, excerpt
 from pgbaton.spark._work.database import Database
 from pgbaton.spark._work.failures import Failures
+from pgbaton.spark._work.notices import Notice
 from pgbaton.spark._work.plan import Plan, pause_after
 from pgbaton.spark._work.reasons import Reason, waiting_for
 
 WATCH_SECONDS = 1.0
+RESTART_SECONDS = 30.0
+"""For this long after a crash, it is named as the reason why ready jobs wait."""
+TIMEOUT_ADVICE = (
+    "A thread cannot be stopped: the job completes if the handler returns before the lease expires,"
+    " and loses the attempt otherwise. Give its calls a timeout of their own, or use `async def`"
+)
 log = logging.getLogger("pgbaton.spark")
 
 
@@ -39,15 +46,18 @@ class Monitor:
         self._databases = databases
         self._next_watch = 0.0
         self._warned: set[object] = set()
+        self._noted: set[str] = set()
+        self._crashes: set[str] = set()
+        self._restarting_until = 0.0
 
     def state(self, with_history: bool = True) -> State:
-        state = State()
+        state, has_crashed = State(), time.monotonic() < self._restarting_until
         for database in self._databases:
             rows = database.progress(database.since if with_history else None)
             statuses = database.statuses(rows)
             state.rows += rows
             state.blocked_by += blocked_by(rows, statuses)
-            state.waiting_for += waiting_for(self._plan, rows, statuses)
+            state.waiting_for += waiting_for(self._plan, rows, statuses, has_crashed)
         return state
 
     def watch(self, is_idle: bool) -> None:
@@ -55,12 +65,32 @@ class Monitor:
         if (started := time.monotonic()) < self._next_watch:
             return
         with suppress(psycopg.Error):  # the work goes on without it
+            for database in self._databases:
+                self.note(database.inbox.take())
             self.failures.refresh()
             for reason in self.state(with_history=False).waiting_for if is_idle else ():
                 if reason.is_unexpected:
                     self.warn(reason.sentence, (reason.queue, reason.kind))
         now = time.monotonic()
         self._next_watch = now + pause_after(now - started, WATCH_SECONDS)
+
+    def note(self, notices: Sequence[Notice], crashes: Sequence[str] = ()) -> None:
+        """Takes what the tasks report; a notice may come twice."""
+        self._crashes.update(crashes)
+        for notice in notices:
+            if notice.id in self._noted:
+                continue
+            self._noted.add(notice.id)
+            if notice.kind == "lost attempt":
+                self.failures.add_retry(notice.job_id, notice.message)
+            elif notice.kind == "timeout":
+                job = f"job {notice.job_id} in queue {shortened(notice.queue)}"
+                self.warn(f"{job}: {notice.message}. {TIMEOUT_ADVICE}", notice.message)
+            elif notice.kind == "crash":
+                self._restarting_until = time.monotonic() + RESTART_SECONDS
+                self.warn(notice.message, notice.kind)
+            else:
+                self.warn(notice.message)
 
     def warn(self, text: str, subject: object = None) -> None:
         """Once for each subject, which is the first line by default."""
@@ -88,6 +118,8 @@ class Monitor:
     def conclude(self, state: State) -> None:
         """Logs the last errors, and the jobs that the call leaves behind."""
         self.failures.refresh()
+        for crash in sorted(self._crashes - {each.message for each in self.failures.causes}):
+            self.warn(f"{crash}, and no single job was found to cause it: see the executors' logs")
         for cause in state.blocked_by:
             log.warning("pgbaton: %s", cause)
         if scheduled := count(state.rows, "scheduled"):

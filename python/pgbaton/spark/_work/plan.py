@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import dataclass, field
+from datetime import timedelta
 
+from pgbaton._client.protocol import Subscription
 from pgbaton.client import Client
+from pgbaton.spark._work.notices import Notice
 from pgbaton.spark._work.shipping import Pickled
 
 PAUSE_PER_SECOND_OF_CHECK = 20
 LONGEST_PAUSE = 5.0
+LEAD = 2
+"""A task starts this many of a worker's start times before a job is due."""
+LOOK_AHEAD = timedelta(minutes=2)
 
 
 @dataclass(frozen=True)
@@ -24,8 +31,10 @@ class Plan:
     """Those of queue_capacity."""
     stop_seconds: float
     """How long a worker may need to stop."""
-    is_first: bool = True
-    """The first task starts a worker even if no job is due, so that a wrong set-up shows early."""
+    lists: tuple[Subscription, ...] = ()
+    """With max_wait: the subscriptions by which the server holds jobs back for a list."""
+    is_early: bool = False
+    """Whether the task starts a worker even if no job is due."""
 
     def task_id(self, number: int) -> str:
         """A task registers under this name before it starts a worker."""
@@ -35,9 +44,15 @@ class Plan:
         """The names under which a worker claims."""
         return [worker_id, *(f"{worker_id} {queue}" for queue in self.separate_queues)]
 
-    def is_work_due(self, client: Client, caller_id: str) -> bool:
-        """Whether a job can be claimed now. Like a claim, it releases due jobs and lost leases."""
-        return not client.wait_for_jobs(caller_id, self.queues, self.job_types, self.tags).wait
+    def due_in(self, client: Client, caller_id: str) -> float:
+        """Seconds until a job may be claimable. Like a claim, it releases due jobs and leases."""
+        if self.lists:
+            sleep = client.wait_for_subscriptions(caller_id, self.lists, self.tags, LOOK_AHEAD)
+        else:
+            sleep = client.wait_for_jobs(
+                caller_id, self.queues, self.job_types, self.tags, LOOK_AHEAD
+            )
+        return sleep.wait.total_seconds()
 
 
 @dataclass
@@ -51,6 +66,14 @@ class Report:
     """Why a worker could not run; another one may."""
     fatal_error: str | None = None
     crashes: list[str] = field(default_factory=list)
+    notices: list[Notice] = field(default_factory=list)
+    start_seconds: float = 0.0
+    """How long its last worker took to start."""
+
+    @classmethod
+    def from_json(cls, text: str) -> Report:
+        fields = json.loads(text)
+        return cls(**fields | {"notices": [Notice(**each) for each in fields["notices"]]})
 
 
 def pause_after(seconds: float, least: float) -> float:

@@ -189,6 +189,7 @@ def _plan(spark: SparkSession, spec: WorkerSpec, driver_id: str) -> Plan:
         tags=tuple(spec.worker_options.get("tags") or ()),
         separate_queues=tuple(spec.worker_options.get("queue_capacity") or ()),
         stop_seconds=spec.shutdown_seconds + 15,
+        lists=tuple(spec.list_subscriptions()),
     )
 
 

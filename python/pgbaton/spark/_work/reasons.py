@@ -10,11 +10,15 @@ from pgbaton.models import JobProgress, JobStatus
 from pgbaton.spark._errors import shortened
 from pgbaton.spark._remaining import UNFINISHED, excerpt
 from pgbaton.spark._work.plan import Plan
+from pgbaton.spark._work.worker_process import CRASH
 
 SILENCE = timedelta(seconds=10)
 """A worker with jobs sends a heartbeat every second. This decides only the wording."""
 SENTENCES = {
     "ready": "a free worker, or a free slot in Spark",
+    "crashed": "a new worker to run job {job} again, after {error}",
+    "restart": "a new worker, after a worker's process died",
+    "list": "a list to fill, for up to max_wait, and then for a free worker",
     "running": "running jobs, such as job {job}",
     "rate limit": "the rate limit, which allows the next start in {wait}",
     "concurrency limit": "the limit max_running",
@@ -44,7 +48,7 @@ class Reason:
 
 
 def waiting_for(
-    plan: Plan, rows: Sequence[JobProgress], statuses: Mapping[int, JobStatus]
+    plan: Plan, rows: Sequence[JobProgress], statuses: Mapping[int, JobStatus], has_crashed: bool
 ) -> Iterator[Reason]:
     """One reason for each queue and kind, from the examples of the rows."""
     seen = set()
@@ -53,6 +57,8 @@ def waiting_for(
         if job is None or row.status not in (*UNFINISHED, "scheduled"):
             continue
         kind = _kind(plan, job)
+        if kind == "ready":
+            kind = _kind_of_ready(plan, job, has_crashed)
         if kind in SENTENCES and (row.queue, kind) not in seen:
             seen.add((row.queue, kind))
             what = SENTENCES[kind].format(
@@ -64,6 +70,14 @@ def waiting_for(
                 error=excerpt(job.last_error or "an error"),
             )
             yield Reason(row.queue, kind, f"queue {shortened(row.queue)} waits for {what}")
+
+
+def _kind_of_ready(plan: Plan, job: JobStatus, has_crashed: bool) -> str:
+    if (job.last_error or "").startswith(CRASH):
+        return "crashed"
+    if has_crashed:
+        return "restart"
+    return "list" if plan.lists else "ready"
 
 
 def _kind(plan: Plan, job: JobStatus) -> str:

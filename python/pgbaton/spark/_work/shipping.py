@@ -18,7 +18,7 @@ from typing import Any, get_type_hints
 
 import pyspark
 from pyspark import TaskContext, cloudpickle
-from pyspark.accumulators import Accumulator
+from pyspark.accumulators import Accumulator, _accumulatorRegistry
 from pyspark.sql import SparkSession
 
 from pgbaton.spark._jdbc import is_connect
@@ -80,6 +80,12 @@ class Pickled:
                 vars(variable).update(state)
                 _ = variable.value
         return pickle.loads(self.data)  # noqa: S301
+
+
+def forget_shared_variables() -> None:
+    """Between two tasks of one process."""
+    _accumulatorRegistry.clear()
+    sys.modules[Broadcast.__module__]._broadcastRegistry.clear()
 
 
 class _Pickler(cloudpickle.CloudPickler):

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from difflib import get_close_matches
 from typing import Any
 
 from pyspark.sql.types import DataType
 
+from pgbaton._client.protocol import NarrowedSubscription, Subscription
 from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.hooks import is_asynchronous
+from pgbaton._runtime.subscriptions import list_options
 from pgbaton.spark._work.shipping import is_importable
 from pgbaton.spark._work.values import SparkWorker
 from pgbaton.tasks import Task, copy_of
@@ -54,6 +56,18 @@ class WorkerSpec:
     def shutdown_seconds(self) -> float:
         timeout: timedelta = self.worker_options.get("shutdown_timeout", timedelta(seconds=30))
         return timeout.total_seconds()
+
+    def list_subscriptions(self) -> Iterator[Subscription]:
+        """Those by which the worker waits for its lists to fill; none without max_wait."""
+        worker = self.build("", "lists")
+        settings = worker._settings
+        for queue in self.queues:
+            own = replace(settings, capacity=settings.queue_capacity.get(queue, settings.capacity))
+            for job_type, handler in worker._handlers.by_job_type(queue).items():
+                if options := list_options(handler, own):
+                    subscription = NarrowedSubscription((queue, job_type))
+                    subscription.options = options
+                    yield subscription
 
     def check(self, worker_id: str) -> None:
         """Raises what every task, or every attempt, would raise."""

@@ -20,7 +20,8 @@ from pgbaton._runtime.retry import passes
 from pgbaton._util.text import sentence
 from pgbaton.client import Client
 from pgbaton.spark._collector import spare_imports
-from pgbaton.spark._work.plan import Plan, Report, pause_after
+from pgbaton.spark._work.notices import Notice
+from pgbaton.spark._work.plan import LEAD, Plan, Report, pause_after
 from pgbaton.spark._work.shipping import Pickled, TaskState
 from pgbaton.spark._work.worker_process import Assignment, Exit, WorkerProcess
 
@@ -87,6 +88,7 @@ class Supervisor:
     def step(self) -> bool:
         """Does what is due, and returns whether it needs the task to go on."""
         if self.process is not None and (ended := self.process.poll()) is not None:
+            self._report.start_seconds = self.process.start_seconds
             self.process = None
             self._note_exit(ended)
         try:
@@ -116,11 +118,11 @@ class Supervisor:
         started, task_id = time.monotonic(), self._plan.task_id(self._number)
         if started < self._next_start:
             return
-        is_needed = self._isolated_jobs > 0 or (self._plan.is_first and not self._worker_id)
+        is_needed = self._isolated_jobs > 0 or (self._plan.is_early and not self._worker_id)
         starts = (
             self.process is None
             and all(crash.is_reported for crash in self._crashes)
-            and (is_needed or self._plan.is_work_due(self._client, task_id))
+            and (is_needed or not self._plan.due_in(self._client, task_id))
         )
         if starts:  # first: a driver that stops cancels the tasks that have not registered
             self._client.worker_heartbeat(task_id, 0)
@@ -136,13 +138,17 @@ class Supervisor:
             spec, dsn = self._plan.spec.for_child(), self._dsn.for_child()
             task = TaskState.capture(self._number)
             assignment = Assignment(spec, dsn, task, self._worker_id, self._isolated_jobs)
-            self.process = WorkerProcess(assignment)
-        elif (
-            self.process
-            and self.process.is_idle
-            and not self._plan.is_work_due(self._client, task_id)
-        ):
-            self.process.send("retire")
+            self.process = WorkerProcess(assignment, self._tell)
+        elif self.process and self.process.idle_seconds > self.process.start_seconds:
+            # It stays for a job that is due so soon that the driver would replace it at once.
+            due_in = self._plan.due_in(self._client, task_id)
+            longest_idle = (1 + LEAD) * self.process.start_seconds
+            if due_in and self.process.idle_seconds + due_in > longest_idle:
+                self.process.send("retire")
+
+    def _tell(self, notice: Notice) -> None:
+        self._report.notices.append(notice)
+        notice.send(self._client, self._plan.driver_id)
 
     def _note_exit(self, ended: Exit) -> None:
         self._report.completed += ended.completed
@@ -184,5 +190,11 @@ class Supervisor:
             self._note_error(f"{cause} while it held no job: see the executor's log")
             return
         self._isolated_jobs = max(FEWEST_ISOLATED_JOBS, 2 * held)
+        if held > 1:  # otherwise the server has recorded a failed attempt
+            message = (
+                f"a worker's process died while it held {held} jobs. They lose no attempt, and run"
+                " one at a time to find the cause"
+            )
+            self._tell(Notice("crash", message))
         if cause not in self._report.crashes:
             self._report.crashes.append(cause)

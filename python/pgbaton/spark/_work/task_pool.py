@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import threading
 import uuid
 from collections.abc import Callable, Sequence
@@ -19,6 +18,7 @@ from pgbaton._connection.policy import Dsn
 from pgbaton.spark._compat import VERSION
 from pgbaton.spark._errors import other_pythons_noted
 from pgbaton.spark._jdbc import is_connect
+from pgbaton.spark._work.placeholder import JobPlaceholder, QueryPlaceholder
 from pgbaton.spark._work.plan import Plan, Report
 from pgbaton.spark._work.shipping import Pickled
 from pgbaton.spark._work.supervisor import run_task
@@ -30,6 +30,7 @@ class TaskPool:
     def __init__(self, spark: SparkSession, plan: Plan, dsns: Sequence[Dsn]) -> None:
         self.active: dict[int, str] = {}
         """The Spark tag of each task that runs or waits for a slot, by its number."""
+        self.placeholder = (QueryPlaceholder if is_connect(spark) else JobPlaceholder)(spark)
         self._spark = spark
         self._context: Any = None if is_connect(spark) else spark.sparkContext
         self._plan = plan
@@ -41,11 +42,11 @@ class TaskPool:
     def is_session_stopped(self) -> bool:
         return bool(self._context._jsc is None if self._context else self._spark.is_stopped)
 
-    def start(self) -> None:
+    def start(self, is_early: bool = False) -> None:
         """Submits a task with the lowest free number."""
         number = next(n for n in count() if n not in self.active)
-        work = partial(run_task, self._plan, [Pickled.of(dsn) for dsn in self._dsns], number)
-        self._plan = replace(self._plan, is_first=False)
+        plan = replace(self._plan, is_early=is_early)
+        work = partial(run_task, plan, [Pickled.of(dsn) for dsn in self._dsns], number)
         frame = self._spark.range(0, 1, 1, 1).mapInArrow(work, "report string")
         self.active[number] = tag = f"pgbaton-{uuid.uuid4()}"
         inherit = self._inheritance(tag)
@@ -55,7 +56,7 @@ class TaskPool:
                 inherit()
                 with other_pythons_noted():
                     [row] = frame.collect()
-                self._ended.put((number, Report(**json.loads(row["report"]))))
+                self._ended.put((number, Report.from_json(row["report"])))
             except BaseException as error:
                 self._ended.put((number, error))
 

@@ -7,16 +7,18 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from importlib.machinery import PathFinder
 from math import inf
-from multiprocessing.connection import Pipe
+from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 from typing import Any, Literal
 
 from pyspark import cloudpickle
 
+from pgbaton.spark._work.notices import Notice
 from pgbaton.spark._work.shipping import Pickled, TaskState
 
 PROGRAM = (
@@ -25,6 +27,7 @@ PROGRAM = (
 )
 LEAST_IDLE_SECONDS = 1.0
 MOST_IDLE_SECONDS = 30.0
+CRASH = "the process of the handler"
 
 Request = Literal["stop", "retire"]
 """Both end the claims. After "stop", running jobs get only the shutdown_timeout."""
@@ -32,7 +35,7 @@ Request = Literal["stop", "retire"]
 
 @dataclass(frozen=True)
 class Assignment:
-    """The first message to the child."""
+    """Asks the child to run a worker."""
 
     spec: Pickled
     dsn: Pickled
@@ -57,38 +60,45 @@ class Exit:
     """How the process died, if it did not exit cleanly."""
 
 
-Message = Exit | dict[int, Any] | Literal["busy", "idle", "closing", "closed"]
-"""From the child. A dict has additions to accumulators; the last two are about the lifespan."""
+Message = Exit | Notice | dict[int, Any] | Literal["busy", "idle", "closing", "closed", "kept"]
+"""From the child. A dict has additions to accumulators; closing and closed are of the lifespan."""
+Interpreter = tuple[subprocess.Popen[bytes], Connection]
+
+_kept: list[Interpreter] = []
+"""Those whose threads still had work. Later tasks use them, and they end with this process."""
 
 
 class WorkerProcess:
     """A new interpreter: a fork would lack the threads of the modules that were imported before."""
 
-    def __init__(self, assignment: Assignment) -> None:
+    def __init__(self, assignment: Assignment, on_notice: Callable[[Notice], None]) -> None:
         self._accumulators = assignment.accumulators
+        self._on_notice = on_notice
         self._started = time.monotonic()
-        self._start_seconds = self._idle_since = inf
-        self._is_closing = False
+        self._ready_at: float | None = None
+        self._idle_since = inf
+        self._is_closing = self._is_kept = False
         self._said: Exit | None = None
-        self.pipe, theirs = Pipe()
-        with theirs:
-            self._process = subprocess.Popen(
-                [sys.executable, "-c", PROGRAM, str(theirs.fileno()), *_module_path()],
-                stdin=subprocess.DEVNULL,
-                pass_fds=[theirs.fileno()],
-                env=_environment(),
-                # Spark signals its whole process group, which would cut running jobs short.
-                start_new_session=True,
-            )
+        _kept[:] = [each for each in _kept if each[0].poll() is None]
+        if _kept:
+            self._process, self.pipe = _kept.pop()
+            self.send(_module_path())
+        else:
+            self._process, self.pipe = _new_interpreter()
         self.send(assignment)
 
     @property
-    def is_idle(self) -> bool:
-        """Whether it has had no job for as long as starting it again would take."""
-        seconds = min(max(LEAST_IDLE_SECONDS, self._start_seconds), MOST_IDLE_SECONDS)
-        return time.monotonic() - self._idle_since > seconds
+    def start_seconds(self) -> float:
+        """About how long starting it again would take."""
+        seconds = (self._ready_at or self._started) - self._started
+        return min(max(LEAST_IDLE_SECONDS, seconds), MOST_IDLE_SECONDS)
 
-    def send(self, message: Assignment | Request) -> None:
+    @property
+    def idle_seconds(self) -> float:
+        return max(0.0, time.monotonic() - self._idle_since)
+
+    def send(self, message: Assignment | Request | list[str]) -> None:
+        """A list is the module path for the next assignment."""
         with suppress(OSError):  # poll tells why it is gone
             self.pipe.send_bytes(cloudpickle.dumps(message))
 
@@ -108,6 +118,9 @@ class WorkerProcess:
         with suppress(EOFError, OSError):
             while self.pipe.poll() and time.monotonic() < until:
                 self._note(self.pipe.recv())
+        if self._is_kept:
+            _kept.append((self._process, self.pipe))
+            return self._said
         if code is None:
             return None
         self.close()
@@ -117,11 +130,15 @@ class WorkerProcess:
         how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
         if self._is_closing:
             return Exit(error=f"the worker's process {how} at the end of lifespan", is_fatal=True)
-        return Exit(crash=f"the process of the handler {how}")
+        return Exit(crash=f"{CRASH} {how}")
 
     def _note(self, message: Message) -> None:
         if isinstance(message, Exit):
             self._said = message
+        elif isinstance(message, Notice):
+            self._on_notice(message)
+        elif message == "kept":
+            self._is_kept = True
         elif isinstance(message, dict):
             for number, term in message.items():
                 self._accumulators[number].add(term)
@@ -129,8 +146,22 @@ class WorkerProcess:
             self._is_closing = message == "closing"
         else:
             now = time.monotonic()
-            self._start_seconds = min(self._start_seconds, now - self._started)
+            self._ready_at = self._ready_at or now
             self._idle_since = now if message == "idle" else inf
+
+
+def _new_interpreter() -> Interpreter:
+    ours, theirs = Pipe()
+    with theirs:
+        process = subprocess.Popen(
+            [sys.executable, "-c", PROGRAM, str(theirs.fileno()), *_module_path()],
+            stdin=subprocess.DEVNULL,
+            pass_fds=[theirs.fileno()],
+            env=_environment(),
+            # Spark signals its whole process group, which would cut running jobs short.
+            start_new_session=True,
+        )
+    return process, ours
 
 
 def _module_path() -> list[str]:

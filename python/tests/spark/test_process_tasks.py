@@ -1,0 +1,176 @@
+"""The tasks of `process` and what the driver learns from them. These tests need no JVM."""
+
+import os
+import threading
+from contextlib import ExitStack, closing
+from datetime import UTC, datetime, timedelta
+from importlib import import_module
+from math import inf
+from types import SimpleNamespace
+
+import psutil
+import pytest
+from drivers import until
+
+from pgbaton import Client
+from pgbaton.spark._work import worker_process
+from pgbaton.spark._work.database import Database
+from pgbaton.spark._work.dispatcher import Dispatcher
+from pgbaton.spark._work.monitor import Monitor
+from pgbaton.spark._work.plan import Plan, Report
+from pgbaton.spark._work.shipping import Pickled, TaskState
+from pgbaton.spark._work.spec import WorkerSpec
+from pgbaton.spark._work.supervisor import Supervisor
+
+SENDER = """
+import pathlib, queue, threading, time
+
+folder, outbox = pathlib.Path(__file__).parent, queue.Queue()
+
+def deliver():
+    while True:
+        number = outbox.get()
+        while not (folder / "online").exists():
+            time.sleep(0.01)
+        (folder / f"{number}.sent").touch()
+
+threading.Thread(target=deliver, name="sender", daemon=True).start()
+"""
+
+
+@pytest.fixture
+def client(dsn):
+    with Client(dsn) as client:
+        client.create_queue("q", max_attempts=2)
+        yield client
+
+
+class Call:
+    """A driver and one task. The test's process stands in for Spark's Python worker."""
+
+    def __init__(self, stack, dsn, handler, job_timeout=None, **options):
+        of_handler = {"job_type": None, "timeout": job_timeout, "rules": None}
+        spec = WorkerSpec(("q",), handler, False, None, None, of_handler, options)
+        self.plan = Plan(Pickled.of(spec), "driver", ("q",), None, (), (), 60)
+        self.database = stack.enter_context(closing(Database(dsn, self.plan, timedelta(days=1))))
+        stack.enter_context(self.database.registered(inf))
+        self.monitor, self.report = Monitor(self.plan, [self.database]), Report()
+        self.task = Supervisor(self.plan, Pickled.of(dsn), 0, self.report)
+        stack.callback(self.task.close)
+
+    def step(self):
+        self.monitor.watch(is_idle=False)
+        return self.task.step()
+
+    def finish(self):
+        until(lambda: not self.step())
+        self.monitor.note(self.report.notices, self.report.crashes)
+        self.monitor.conclude(self.monitor.state())
+
+
+@pytest.fixture
+def call(dsn, client, monkeypatch):
+    monkeypatch.setattr(TaskState, "capture", lambda number: TaskState({}, ""))
+    with ExitStack() as stack:
+        yield lambda *given, **named: Call(stack, dsn, *given, **named)
+    end_spark_worker()
+
+
+def end_spark_worker():
+    while worker_process._kept:
+        process, pipe = worker_process._kept.pop()
+        pipe.close()
+        process.wait()
+
+
+@pytest.fixture
+def send(tmp_path, monkeypatch):
+    (tmp_path / "slow_sender.py").write_text(SENDER)
+    monkeypatch.syspath_prepend(tmp_path)
+    return lambda job: import_module("slow_sender").outbox.put(job.id) or os.getpid()
+
+
+def logged(caplog, text):
+    """By the driver."""
+    return [r.message for r in caplog.records if r.module != "supervisor" and text in r.message]
+
+
+def test_a_sender_outlives_its_tasks_in_one_process(call, client, send, tmp_path, caplog):
+    def run():
+        job = client.enqueue_job("q")
+        call(send).finish()
+        return client.get_job(job).result
+
+    pid = run()
+    assert run() == pid
+    assert logged(caplog, "outlive their worker: 'sender'")
+    (tmp_path / "online").touch()
+    until(lambda: len(list(tmp_path.glob("*.sent"))) == 2)
+    caplog.clear()
+    assert run() == pid
+    assert not psutil.pid_exists(pid), "a sender without a backlog keeps no process"
+    assert (len(list(tmp_path.glob("*.sent"))), caplog.text) == (3, "")
+
+
+def test_a_sender_is_never_cut_off_in_silence(call, client, send, caplog, capfd):
+    client.enqueue_job("q")
+    call(send).finish()
+    end_spark_worker()
+    assert "ended with their process: 'sender'" in capfd.readouterr().err
+    client.enqueue_job("q")
+    call(send, max_jobs=1).finish()
+    assert logged(caplog, "ended with their process: 'sender'")
+
+
+def test_a_crash_is_reported_once_while_the_task_runs(call, client, caplog):
+    poison, _ = client.enqueue_batch("q", [1, 0])
+    running = call(lambda job: os._exit(3) if job.payload else None)
+    until(lambda: running.step() and logged(caplog, "died while it held 2 jobs"))
+    until(lambda: running.step() and logged(caplog, f"job {poison} in queue 'q' failed"))
+    running.finish()
+    [cause] = running.monitor.failures.causes
+    assert (cause.job_id, cause.attempts, running.monitor.failures.retries) == (poison, 2, 1)
+    assert len(logged(caplog, "exited with code 3")) == 1
+
+
+def test_a_job_that_crashed_waits_for_a_new_worker(call, client):
+    job = client.enqueue_job("q")
+    client.claim_job_batch("w", ["q"])
+    client.report_crash(["w"], f"{worker_process.CRASH} was killed by SIGSEGV")
+    [reason] = call(print).monitor.state().waiting_for
+    assert f"a new worker to run job {job} again" in reason.sentence
+
+
+def test_a_hung_thread_is_reported_while_the_task_runs(call, client, caplog):
+    def hang(job):
+        if job.attempt == 1:
+            threading.Event().wait()
+
+    job = client.enqueue_job("q")
+    running = call(hang, timedelta(seconds=0.5), lease=timedelta(seconds=4))
+    until(lambda: running.step() and logged(caplog, f"job {job} in queue 'q': the handler exc"))
+    running.finish()
+    [cause] = running.monitor.failures.causes
+    assert (cause.job_id, cause.attempts, cause.retries) == (job, 1, 1)
+    assert len(logged(caplog, "exceeded its timeout")) == 1
+
+
+def test_a_thread_that_returns_late_is_reported_and_completes(call, client, caplog):
+    def overrun(job):
+        while job._run.cancel_reason is None:
+            threading.Event().wait(0.01)
+
+    client.enqueue_job("q")
+    (running := call(overrun, timedelta(seconds=0.5))).finish()
+    assert (running.report.completed, running.monitor.failures.causes) == (1, [])
+    assert len(logged(caplog, "exceeded its timeout")) == 1
+
+
+def test_one_task_starts_ahead_of_a_job_by_the_time_that_workers_need(call, client):
+    client.enqueue_job("q", run_at=datetime.now(UTC) + timedelta(seconds=55))
+    idle, pool = call(print), SimpleNamespace(active={})
+    dispatcher = Dispatcher(idle.plan, [idle.database], pool, idle.monitor, 8, inf, None)
+    dispatcher._note(Report(start_seconds=30))
+    until(lambda: dispatcher._demand(idle.database) == 1)
+    dispatcher._note(Report(start_seconds=1))
+    assert dispatcher._demand(idle.database) == 0
