@@ -11,11 +11,12 @@ from typing import Any, TypeAlias
 import psycopg
 
 from pgbaton._client.aio.client import AsyncClient
-from pgbaton._client.failing import failing_queues
+from pgbaton._client.failing import FailingQueue, failing_queues
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._serde.json_text import write
 from pgbaton._util.text import plain, sentence
 from pgbaton.http._responses import log
+from pgbaton.models import LiveStat
 
 MAX_SAFE_INTEGER = 2**53 - 1
 HOUR = 3600
@@ -183,11 +184,18 @@ async def snapshot(
     """One snapshot of the live data. A part that the caller may not read holds the error."""
     data = await chart_data(client, timedelta(seconds=2 * every), clock)
     return data | {
-        "failing": failing_queues((await seen(client.retry_causes())).get("rows", [])),
+        "failing": await failing(client, data["queues"].get("rows", [])),
         "limits": await seen(client.list_queue_limits()) if with_limits else {},
         "workers": await seen(client.list_workers()),
         "health": await seen(client.health()),
     }
+
+
+async def failing(client: AsyncClient, stats: list[LiveStat]) -> list[FailingQueue]:
+    """Skips the query while all queues are idle. A backlog can hide retries from `stats`."""
+    if not any(s.retrying or s.recovered or s.processing or s.pending or s.waiting for s in stats):
+        return []
+    return failing_queues((await seen(client.retry_causes())).get("rows", []))
 
 
 async def seen(call: Awaitable[list[Any]]) -> dict[str, Any]:
