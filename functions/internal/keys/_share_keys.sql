@@ -1,6 +1,7 @@
 -- For spans that were just leased into key_limit slots: passes each baton on if the key has another free slot.
 -- full_los: the spans that took the last slot, according to _free_key_slots.
-create or replace function pgbaton._share_keys(spans pgbaton.span[], full_los bigint[])
+-- has_repeated: the claim met a paused key and picked again, so it may have passed a baton or filled a key meanwhile.
+create or replace function pgbaton._share_keys(spans pgbaton.span[], full_los bigint[], has_repeated boolean)
 returns void
 language plpgsql volatile
 as $$
@@ -16,13 +17,14 @@ begin
                 then not pgbaton._stays_at_key_limit(s.queue_id, s.singleton_key)
             else true
         end
-        -- This claim may have passed the baton already, if it met a paused key and processed events again.
-        and not exists (
+        and not (has_repeated and exists (
             select from pgbaton._key_holders(s.queue_id, s.singleton_key) as o
             offset 0
-        );
+        ));
     if v_keys is not null then
-        perform pgbaton._pass_batons(v_queue_ids, v_keys, array_fill(0::bigint, array[cardinality(v_keys)]));
+        perform pgbaton._pass_batons(
+            v_queue_ids, v_keys, array_fill(0::bigint, array[cardinality(v_keys)]), may_be_full => has_repeated
+        );
     end if;
 end;
 $$;

@@ -13,6 +13,7 @@ declare
     v_now constant timestamptz := pgbaton._now();
     v_runs_maintenance boolean := not pgbaton._maintained_recently(v_now);
     v_is_retry boolean := false;
+    v_has_repeated boolean := false;
     v_picked record;
     v_keyed record;
     v_token bigint;
@@ -62,6 +63,7 @@ begin
             or pgbaton._count_jobs(v_new) = v_picked.jobs;
 
         -- Some keys were paused: take others instead.
+        v_has_repeated := true;
         perform pgbaton._park_spans(v_picked.los);
         batch_size := batch_size - pgbaton._count_jobs(v_new);
         if limited_ids is not null then
@@ -72,7 +74,8 @@ begin
         perform pgbaton._require_limits_seen(v_spans, limited_ids);
     end if;
     if v_spans is not null and limited_ids is not null then
-        perform pgbaton._share_keys(v_spans, v_full_los);  -- last, so that a claim takes one job of a key
+        -- Last, so that a claim takes one job of a key.
+        perform pgbaton._share_keys(v_spans, v_full_los, v_has_repeated);
         perform pgbaton._wake_for_rate(limited_ids);
     end if;
     return v_spans;
