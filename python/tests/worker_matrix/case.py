@@ -111,6 +111,8 @@ class Case:
     def enqueue(self, keys: int = KEYS, each: int = JOBS_OF_KEY, name: str = "key") -> list[int]:
         """A round of jobs, in one transaction. Returns their ids."""
         ids, types = [], len(self.mode.handlers)
+        if self.mode.has_one_key:
+            keys, each = 1, keys * each // 3  # fewer, since each job takes a call
         with self.conn.transaction():
             for index in range(min(types, keys)):
                 own = [f"{name} {n}" for n in range(index, keys, types)] * each

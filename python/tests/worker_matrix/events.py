@@ -120,7 +120,7 @@ def database_outage(case):
 # Kills
 
 
-@event("key_batches", "claiming_ahead", lease=SHORT_LEASE)
+@event("key_batches", "claiming_ahead", "busy_key", lease=SHORT_LEASE)
 def killed_worker(case):
     case.start("first")
     case.suspend_at_work("first")
@@ -205,7 +205,7 @@ def pause_while_a_list_fills(case):
 def slow_job_among_fast_ones(case):
     case.start("first")
     slow = case.strike("wait")
-    case.enqueue()
+    case.enqueue(name="other" if case.mode.has_one_key else "key")
     keys = [job.key for job in slow.jobs]
     # The jobs of its own list share its fate, and so do the later jobs of their keys.
     delayed = "select id from pgbaton.jobs where singleton_key = any(%s)"
@@ -284,7 +284,8 @@ def refuse_for_a_while(case: Case, answer: str) -> None:
     def keys_at_third_attempt():
         return {job.key for call in case.calls() for job in call.jobs if job.attempt >= 3}
 
-    case.until("three attempts", lambda: len(keys_at_third_attempt()) >= KEYS // 2)
+    keys = 1 if case.mode.has_one_key else KEYS // 2
+    case.until("three attempts", lambda: len(keys_at_third_attempt()) >= keys)
     case.set_receiver()
     case.until_accepted("the jobs, after the receiver is back", case.jobs)
     # Beside ordinary handlers a list takes only the slots that are free.

@@ -45,7 +45,8 @@ class Evidence:
 
     @property
     def jobs_in_crashes(self) -> float:
-        return len(self.killed) * (self.mode.capacity + self.mode.allows("jobs_in_a_crash"))
+        running = 1 if self.mode.has_one_key else self.mode.capacity
+        return len(self.killed) * (running + self.mode.allows("jobs_in_a_crash"))
 
 
 def every_job_arrives_and_only_bad_ones_fail(seen: Evidence) -> Iterator[str]:

@@ -42,6 +42,8 @@ class Call:
     """Keys that its claim has brought to this process so far."""
     jobs_of_key: int = 1
     """The most jobs that its claim has brought so far for one of its keys."""
+    in_a_row: int = 1
+    """Consecutive calls in its process that began with the same key, with this one."""
     began: int = 0
     """The line of the log. Order is judged by lines, not by clocks."""
     ended: float = inf

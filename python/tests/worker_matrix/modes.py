@@ -58,6 +58,8 @@ class Mode:
     signs: Mapping[str, Callable[[Call], bool]]
     """What some call must show. Events strike in a call that shows the first."""
     allowances: tuple[Allowance, ...] = ()
+    has_one_key: bool = False
+    """Each round of jobs has a single key, which the server hands from job to job."""
 
     @property
     def capacity(self) -> int:
@@ -82,6 +84,7 @@ IN_A_PROCESS = {"a call in another process": lambda call: call.place == "process
 SIDE_BY_SIDE = {"three calls at once": lambda call: call.at_once >= 3}
 HELD = {"a claim beyond the capacity": lambda call: call.keys_of_claim > CAPACITY}
 KEY_BATCH = {"three jobs of a key in one claim": lambda call: call.jobs_of_key >= 3}
+BUSY_KEY = {"ten calls in a row for one key": lambda call: call.in_a_row >= 10}
 A_LIST = {"a list of several jobs": lambda call: len(call.jobs) > 1}
 FULL_LIST = {"a full list": lambda call: len(call.jobs) == LIST_SIZE}
 WAITED = {
@@ -112,6 +115,7 @@ MODES = {
             KEY_BATCH,
             (reserved_jobs(CAPACITY),),
         ),
+        Mode("busy_key", {"capacity": CAPACITY}, (THREAD,), BUSY_KEY, has_one_key=True),
         Mode("lists", {}, (Handler("thread", LIST_SIZE),), FULL_LIST, (WHOLE_LISTS,)),
         Mode("waiting_lists", {}, (WAITING_LIST,), FULL_LIST | WAITED, (WHOLE_LISTS,)),
         Mode(

@@ -30,6 +30,7 @@ class Receiver:
         self._shows_mode = next(iter(mode.signs.values()))
         self._lock = threading.Lock()
         self._running = 0
+        self._last_key, self._in_a_row = None, 0
         self._claims = defaultdict(Counter)
 
     def send(self, jobs) -> None:
@@ -57,6 +58,9 @@ class Receiver:
         now = time.time()
         with self._lock:
             self._running += 1
+            key = jobs[0].singleton_key
+            self._in_a_row = self._in_a_row + 1 if key == self._last_key else 1
+            self._last_key = key
             for job in jobs:
                 self._claims[job.claimed_at][job.singleton_key] += 1
             call = Call(
@@ -66,6 +70,7 @@ class Receiver:
                 at=now,
                 handler=int(jobs[0].job_type),
                 place=self._place(),
+                in_a_row=self._in_a_row,
                 at_once=self._running,
                 keys_of_claim=len(self._claims[jobs[0].claimed_at]),
                 jobs_of_key=max(self._claims[job.claimed_at][job.singleton_key] for job in jobs),
