@@ -64,6 +64,7 @@ class Session:
     is_large: bool
     rate: int  # jobs a second of a steady load
     variants: list[Queue]  # of ours
+    batches: Sequence[int] = BATCHES
     results: Results = field(default_factory=Results)
 
     def jobs(self, number: int) -> int:
@@ -196,10 +197,11 @@ def drain_workload(session: Session, batch: int, consumers: int) -> None:
 
 def drain_all(session: Session) -> None:
     """Jobs that were enqueued in bulk, batches acknowledged whole."""
-    for batch in BATCHES:
+    for batch in session.batches:
         drain_workload(session, batch, CONSUMERS)
-    for consumers in (1, 16):
-        drain_workload(session, 100, consumers)
+    if 100 in session.batches:
+        for consumers in (1, 16):
+            drain_workload(session, 100, consumers)
 
 
 def drain_single(session: Session) -> None:
@@ -463,6 +465,9 @@ def parse() -> argparse.Namespace:
         "--only", nargs="*", choices=WORKLOADS, default=list(WORKLOADS), help="none: see --add"
     )
     parser.add_argument("--peers", nargs="+", choices=QUEUES, default=list(QUEUES))
+    parser.add_argument(
+        "--batches", nargs="+", type=int, choices=BATCHES, default=BATCHES, help="of drain"
+    )
     parser.add_argument("--runs", type=int, help="of each (default: 3; 1 if the scale is < 0.1)")
     parser.add_argument("--scale", type=float, default=1.0, help="share of jobs and seconds")
     parser.add_argument("--held", type=float, default=120, help="seconds of the held snapshot")
@@ -546,6 +551,7 @@ def measured(options: argparse.Namespace, before: dict[str, Any]) -> dict[str, A
             options.large,
             options.rate,
             variants,
+            options.batches,
         )
         for name in options.only:
             started = time.monotonic()

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import random
 from abc import ABC, abstractmethod
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Literal, NamedTuple
 
 import psycopg
@@ -13,13 +14,19 @@ QUEUE = "bench"
 
 
 class Backlog(NamedTuple):
-    """Jobs numbered from 0, whose payload is {"i": number}. The keys take turns."""
+    """Jobs numbered from 0, whose payload is {"i": number}. By default the keys take turns."""
 
     jobs: int
     keys: int = 0
     singly: bool = False  # enqueued job by job; only pgbaton stores those differently
+    zipf: float = 0  # the exponent, if the keys are drawn from a Zipf distribution
+    rate: int = 0  # jobs a second, if all but the first arrive while the worker runs
 
     def keys_of_jobs(self) -> list[str | None]:
+        if self.zipf:
+            weights = [rank**-self.zipf for rank in range(1, self.keys + 1)]
+            ranks = random.Random(1).choices(range(self.keys), weights, k=self.jobs)  # noqa: S311
+            return [f"key-{rank}" for rank in ranks]
         return [f"key-{i % self.keys}" if self.keys else None for i in range(self.jobs)]
 
 
@@ -49,6 +56,7 @@ class Calls(NamedTuple):
     timed: int  # how many of them started within `seconds`
     seconds: float
     cpu_seconds: float  # of the worker's process, in that time
+    started_at: Sequence[float] = ()  # for each of `numbers`, by the monotonic clock
 
 
 class System(ABC):
@@ -61,6 +69,10 @@ class System(ABC):
     @abstractmethod
     def fill(self, dsn: str, backlog: Backlog) -> None:
         """Installs the queue into an empty database and enqueues the backlog."""
+
+    def enqueue(self, conn: Connection, number: int, key: str | None) -> None:
+        """Adds one job. Only cells with a steady arrival need it."""
+        raise NotImplementedError
 
     @abstractmethod
     def work(self, trial: Trial) -> Calls:

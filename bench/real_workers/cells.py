@@ -15,11 +15,17 @@ from .base import Backlog, Cell
 PLAIN = Backlog(40_000)
 KEYED = Backlog(20_000, keys=2000)
 ONE_KEY = Backlog(20_000, keys=1)
+ZIPF = Backlog(10_000, keys=2000, zipf=1.1)
+STEADY = Backlog(750, keys=1, rate=300)
 
 SHORT = 1.5  # seconds for the cells that are slow and steady, or only for reference
 LONG = 6  # DBOS claims a job of every key at once, and needs seconds for each such round
+# The biggest Zipf key sets the time only at the end, so a worker that is stopped sooner may gain.
+DRAIN = 10
+ARRIVAL = 3.5
 
 PGBATON_TUNED = {"batch_size": 250, "claim_ahead": 500}
+KEY_BATCHES = {"key_batch_size": 100}
 NOT_AHEAD = {"claim_ahead": 0}
 # PgQueuer's command line runs on uvloop.
 PGQUEUER_TUNED = {"batch_size": 100, "uvloop": True}
@@ -34,6 +40,20 @@ DBOS_TUNED = {"polling_interval_sec": 0.1}
 
 BASELINE = Cell("plain/pgqueuer", "pgqueuer", PLAIN)
 SLOW_BASELINE = Cell("100ms/pgqueuer", "pgqueuer", PLAIN, handler_ms=100)
+
+
+def ordered_workers(table: str, backlog: Backlog, seconds: float) -> list[Cell]:
+    """Our defaults and key batches, beside the peers that keep order."""
+    cells = [
+        Cell("pgbaton", "pgbaton", backlog),
+        Cell("pgbaton-batches", "pgbaton", backlog, KEY_BATCHES),
+        Cell("graphile", "graphile", backlog),
+        Cell("graphile-tuned", "graphile", backlog, GRAPHILE_TUNED),
+        Cell("dbos-tuned", "dbos", backlog, DBOS_TUNED, handler="thread"),
+        Cell("pgmq-1000", "pgmq", backlog, {"qty": 1000}, handler="thread"),
+    ]
+    return [cell._replace(name=f"{table}/{cell.name}", seconds=seconds) for cell in cells]
+
 
 TABLES = {
     "No keys, a handler that does nothing": [
@@ -62,9 +82,11 @@ TABLES = {
         Cell("keyed/pgmq-1000", "pgmq", KEYED, {"qty": 1000}, handler="thread"),
     ],
     "One key, a handler that does nothing": [
-        Cell("one-key/pgbaton", "pgbaton", ONE_KEY, seconds=SHORT),
-        Cell("one-key/pgbaton-batches", "pgbaton", ONE_KEY, {"key_batch_size": 100}, seconds=SHORT),
+        *ordered_workers("one-key", ONE_KEY, SHORT),
+        Cell("one-key/bare-loop", "loop", ONE_KEY, handler="thread", seconds=SHORT),
     ],
+    "2,000 Zipf keys in order, the whole backlog": ordered_workers("zipf", ZIPF, DRAIN),
+    "One key, 300 new jobs a second": ordered_workers("steady", STEADY, ARRIVAL),
     "No keys, a handler that waits": [
         Cell("20ms/pgbaton", "pgbaton", PLAIN, handler_ms=20),
         Cell("100ms/pgbaton", "pgbaton", PLAIN, handler_ms=100, seconds=SHORT),

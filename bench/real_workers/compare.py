@@ -3,7 +3,8 @@
 Each trial starts one worker on a fresh copy of a backlog, counts its handler calls for a few
 seconds, and stops it. It then checks against the database that those jobs ran once, in order per
 key, and were completed. The cells take turns, and the tables show medians. Server CPU includes
-the start and the stop of the worker's connections. Exits with 1 if a trial fails.
+the start and the stop of the worker's connections, and the producer of a steady arrival.
+Exits with 1 if a trial fails.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from bench.real_workers import system
+from bench.real_workers.arrivals import arrivals
 from bench.real_workers.base import Backlog, Calls, Cell, Trial
 from bench.real_workers.cells import CELLS
 from bench.real_workers.meter import WrongResult, verify
@@ -45,9 +47,11 @@ def make_templates(bench: Bench, cells: Sequence[Cell]) -> Templates:
         database = templates[name, backlog]
         with bench.connect("postgres") as conn:
             conn.execute(f"create database {database}")
-        systems[name].fill(bench.server.dsn(dbname=database), backlog)
-        with bench.connect(database) as conn:
-            conn.execute("vacuum analyze")
+        at_start = backlog._replace(jobs=1) if backlog.rate else backlog
+        systems[name].fill(bench.server.dsn(dbname=database), at_start)
+        if not backlog.rate:  # statistics of empty tables would mislead the planner
+            with bench.connect(database) as conn:
+                conn.execute("vacuum analyze")
 
     with ThreadPoolExecutor(3) as pool:
         slowest_first = sorted(backlogs, key=lambda pair: not pair[1].singly)
@@ -86,15 +90,22 @@ def measure(bench: Bench, cell: Cell, template: str) -> Figures:
     bench.wait_for_backends("postgres")
     # Not Bench.measure: its checkpoint would add about a second to each trial.
     ticks = bench.cpu_ticks()
-    calls = run_worker(Trial(cell, bench.server.dsn(dbname=DATABASE)))
+    trial = Trial(cell, bench.server.dsn(dbname=DATABASE))
+    with arrivals(system(cell.system), trial) as sent_at:
+        calls = run_worker(trial)
     bench.wait_for_backends(DATABASE)
     server_seconds = (bench.cpu_ticks() - ticks) / os.sysconf("SC_CLK_TCK")
     with bench.connect(DATABASE) as conn:
         verify(calls, cell.backlog, system(cell.system).completed(conn, cell.backlog))
+    starts = zip(calls.numbers, calls.started_at, strict=True)
+    waits = sorted(at - sent_at[number] for number, at in starts if number in sent_at) or [0.0]
     return Figures(
         rate=calls.timed / calls.seconds,
         worker_cpu_us=calls.cpu_seconds * 1e6 / calls.timed,
         server_cpu_us=server_seconds * 1e6 / len(calls.numbers),
+        share=(calls.timed + 1) / cell.backlog.jobs,
+        median_wait_ms=waits[len(waits) // 2] * 1000,
+        p99_wait_ms=waits[len(waits) * 99 // 100] * 1000,
     )
 
 

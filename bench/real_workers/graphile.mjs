@@ -16,13 +16,15 @@ const logger = new Logger(() => (level, message) => {
 
 async function work({ options, jobs, seconds, handlerMs }) {
   const numbers = [];
+  const startedAt = [];
   let began, beganCpu, finish;
   let isOver = false;
   const timing = new Promise((resolve) => (finish = resolve));
 
   async function handle({ i }) {
     if (isOver) await new Promise(() => {});
-    const now = performance.now() / 1000;
+    const now = Number(process.hrtime.bigint()) / 1e9; // the clock of time.monotonic
+    startedAt.push(now);
     const earlier = numbers.push(i) - 1;
     if (!earlier) [began, beganCpu] = [now, process.cpuUsage()];
     if (now - began >= seconds || earlier + 1 === jobs) {
@@ -40,7 +42,7 @@ async function work({ options, jobs, seconds, handlerMs }) {
   await client.connect();
   const left = "select count(*)::integer from graphile_worker._private_jobs";
   while ((await client.query(left)).rows[0].count > jobs - numbers.length) await sleep(20);
-  return { numbers, ...timed };
+  return { numbers, started_at: startedAt, ...timed };
 }
 
 if (request.install) await runMigrations({ logger });

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
+from collections import defaultdict, deque
 from collections.abc import Callable
 
 from .base import Backlog, Calls, Cell
@@ -27,6 +28,7 @@ class Meter:
         self._stop = stop
         self._lock = threading.Lock()
         self._numbers: list[int] = []
+        self._started_at: list[float] = []
         self._began = self._began_cpu = 0.0
         self._calls: Calls | None = None
 
@@ -42,14 +44,15 @@ class Meter:
 
     def _record(self, number: int) -> None:
         with self._lock:
-            now, earlier = time.perf_counter(), len(self._numbers)
+            now, earlier = time.monotonic(), len(self._numbers)
             self._numbers.append(number)
+            self._started_at.append(now)
             if not earlier:
                 self._began, self._began_cpu = now, time.process_time()
             elapsed = now - self._began
             if self._calls is None and (elapsed >= self._seconds or earlier + 1 == self._jobs):
                 cpu = time.process_time() - self._began_cpu
-                self._calls = Calls(self._numbers, earlier, elapsed, cpu)
+                self._calls = Calls(self._numbers, earlier, elapsed, cpu, self._started_at)
                 self._stop()
 
     @property
@@ -70,9 +73,10 @@ def verify(calls: Calls, backlog: Backlog, completed: set[int]) -> None:
     if unhandled := completed - handled:
         raise WrongResult(f"{len(unhandled)} jobs were completed but not handled")
     if backlog.keys:
-        due = list(range(backlog.keys))
+        keys = backlog.keys_of_jobs()
+        lines: dict[str | None, deque[int]] = defaultdict(deque)
+        for number, key in enumerate(keys):
+            lines[key].append(number)
         for number in calls.numbers:
-            key = number % backlog.keys
-            if number != due[key]:
-                raise WrongResult(f"job {number} ran before job {due[key]} of its key")
-            due[key] += backlog.keys
+            if number != (due := lines[keys[number]].popleft()):
+                raise WrongResult(f"job {number} ran before job {due} of its key")

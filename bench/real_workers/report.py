@@ -25,6 +25,9 @@ class Figures(NamedTuple):
     rate: float
     worker_cpu_us: float
     server_cpu_us: float
+    share: float = 1  # of the jobs, that started in time
+    median_wait_ms: float = 0  # from the enqueue to the start, in a steady arrival
+    p99_wait_ms: float = 0
 
 
 Results = Mapping[str, Sequence[Figures]]
@@ -45,9 +48,9 @@ def row(cell: Cell, results: Results) -> str:
     columns = [
         cell.name,
         settings(cell),
-        f"{median.rate:,.0f}",
+        f"{median.rate:,.{0 if median.rate >= 10 else 1}f}",
         f"{min(rates):,.0f} to {max(rates):,.0f}",
-        ", ".join(ratios(cell, results)),
+        ", ".join(remarks(cell, results)),
         f"{median.worker_cpu_us:,.0f}",
         f"{median.server_cpu_us:,.0f}",
     ]
@@ -66,6 +69,18 @@ def settings(cell: Cell) -> str:
     if cell.handler != "async":
         notes.append({"thread": "plain function", "task": "`@task`"}[cell.handler])
     return ", ".join(notes)
+
+
+def remarks(cell: Cell, results: Results) -> list[str]:
+    """The producer sets the rate of a steady arrival, so waits take the place of ratios."""
+    median, backlog = medians(results[cell.name]), cell.backlog
+    if backlog.rate:
+        found = [f"wait p50 {median.median_wait_ms:,.1f} ms, p99 {median.p99_wait_ms:,.1f} ms"]
+    else:
+        found = ratios(cell, results)
+    if (backlog.rate or backlog.zipf) and median.share < 1:
+        found.append(f"stopped after {median.share:.0%} of the jobs")
+    return found
 
 
 def ratios(cell: Cell, results: Results) -> list[str]:

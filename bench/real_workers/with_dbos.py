@@ -18,9 +18,10 @@ WORKFLOW = "handle"
 ENQUEUE = """
     select count(dbos.enqueue_workflow(
         %(workflow)s, %(queue)s, array[to_json(i)], workflow_id => lpad(i::text, 9, '0'),
-        queue_partition_key => (%(keys)s::text[])[i + 1], application_name => %(application)s
+        queue_partition_key => (%(keys)s::text[])[i + 1 - %(first)s],
+        application_name => %(application)s
     ))
-    from generate_series(0, %(jobs)s::integer - 1) as i
+    from generate_series(%(first)s::integer, %(last)s::integer) as i
 """
 
 
@@ -33,9 +34,10 @@ class Dbos(System):
         DBOS.launch()
         DBOS.destroy()
         with psycopg.connect(dsn) as conn:
-            keys = backlog.keys_of_jobs()
-            names = {"workflow": WORKFLOW, "queue": QUEUE, "application": APPLICATION}
-            conn.execute(ENQUEUE, {**names, "keys": keys, "jobs": backlog.jobs})
+            enqueue_from(conn, 0, backlog.keys_of_jobs())
+
+    def enqueue(self, conn: Connection, number: int, key: str | None) -> None:
+        enqueue_from(conn, number, [key])
 
     def work(self, trial: Trial) -> Calls:
         is_over = threading.Event()
@@ -61,6 +63,11 @@ class Dbos(System):
         return numbers(
             conn, "select workflow_uuid from dbos.workflow_status where status = 'SUCCESS'"
         )
+
+
+def enqueue_from(conn: Connection, first: int, keys: list[str | None]) -> None:
+    names = {"workflow": WORKFLOW, "queue": QUEUE, "application": APPLICATION}
+    conn.execute(ENQUEUE, {**names, "keys": keys, "first": first, "last": first + len(keys) - 1})
 
 
 def configure(dsn: str) -> None:

@@ -38,6 +38,12 @@ class Graphile(System):
         with psycopg.connect(dsn) as conn:
             conn.execute(ENQUEUE, (backlog.keys_of_jobs(),))
 
+    def enqueue(self, conn: Connection, number: int, key: str | None) -> None:
+        conn.execute(
+            "select graphile_worker.add_job('handle', %s::json, queue_name => %s)",
+            (json.dumps({"i": number}), key),
+        )
+
     def work(self, trial: Trial) -> Calls:
         cell = trial.cell
         request = {

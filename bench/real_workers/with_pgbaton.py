@@ -35,6 +35,12 @@ class Pgbaton(System):
             keys = backlog.keys_of_jobs() if backlog.keys else None
             client.enqueue_batch(QUEUE, payloads, keys, job_type=JOB_TYPE)
 
+    def enqueue(self, conn: Connection, number: int, key: str | None) -> None:
+        conn.execute(
+            "select pgbaton.enqueue_job(%s, %s::jsonb, singleton_key => %s, job_type => %s)",
+            (QUEUE, f'{{"i": {number}}}', key, JOB_TYPE),
+        )
+
     def work(self, trial: Trial) -> Calls:
         worker = Worker(trial.dsn, **trial.cell.options)
         meter = Meter(trial.cell, worker.stop)
@@ -71,10 +77,7 @@ def enqueue_singly(dsn: str, backlog: Backlog) -> None:
             for _ in range(PRODUCERS)
         ]
         for i, key in enumerate(backlog.keys_of_jobs()):
-            sessions[i % PRODUCERS].execute(
-                "select pgbaton.enqueue_job(%s, %s::jsonb, singleton_key => %s, job_type => %s)",
-                (QUEUE, f'{{"i": {i}}}', key, JOB_TYPE),
-            )
+            SYSTEM.enqueue(sessions[i % PRODUCERS], i, key)
 
 
 SYSTEM = Pgbaton()

@@ -2,7 +2,7 @@
 
 pgmq has no worker, so this is the loop that its users write: read, handle in turn, delete. It has
 no concurrency, retries or lease renewal, and keeps no history. The package's client lacks this
-read, so the loop calls SQL directly.
+read, so the loop calls SQL directly. It polls an empty queue without a pause.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import threading
 
 import psycopg
 from pgmq.install import get_embedded_install_sql, get_embedded_sql_version
+from psycopg.types.json import Jsonb
 
 from .base import QUEUE, Backlog, Calls, Connection, System, Trial, numbers
 from .meter import Meter
@@ -37,6 +38,12 @@ class Pgmq(System):
             conn.execute("select pgmq.create(%s)", (QUEUE,))
             conn.execute("select pgmq.create_fifo_index(%s)", (QUEUE,))
             conn.execute(SEND, (QUEUE, backlog.jobs, backlog.keys_of_jobs()))
+
+    def enqueue(self, conn: Connection, number: int, key: str | None) -> None:
+        conn.execute(
+            "select pgmq.send(%s, %s, %s)",
+            (QUEUE, Jsonb({"i": number}), Jsonb({"x-pgmq-group": key})),
+        )
 
     def work(self, trial: Trial) -> Calls:
         is_over = threading.Event()

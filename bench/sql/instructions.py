@@ -27,6 +27,9 @@ SET_UP = [
     " as $$ select timestamptz '2030-01-01 12:00Z' $$",
     "select pgbaton.create_queue('plain'), pgbaton.create_queue('retry')",
     "select pgbaton.create_fifo_queue('fifo')",
+    "select pgbaton.create_fifo_queue('busy')",
+    "select count(*) from pgbaton.enqueue_batch('busy', array_fill(jsonb '{}', '{64}'),"
+    " array_fill(text 'k', '{64}'))",
     "create table held (ids bigint[], tokens bigint[])",
     "insert into held values ('{}', '{}')",
     "select count(*) from pgbaton.enqueue_batch('plain', array_fill(jsonb '{}', '{6000}'))",
@@ -74,6 +77,7 @@ WORKLOADS = {
     + after_claim("plain", 10, "token"),
     "report_and_claim": worker_turn("plain"),
     "report_and_claim, keyed": worker_turn("fifo"),
+    "report_and_claim, one busy key": worker_turn("busy"),
     "enqueue_job": "select pgbaton.enqueue_job('plain')",
     "enqueue_job, keyed": "select pgbaton.enqueue_job('fifo', singleton_key => '1')",
     "enqueue_job, with options": "select pgbaton.enqueue_job('plain', max_attempts => 3)",

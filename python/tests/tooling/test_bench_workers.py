@@ -39,6 +39,20 @@ def test_wrong_results_are_noticed(numbers: list[int], completed: set[int], mess
         verify(calls(numbers), TWO_KEYS, completed)
 
 
+def test_zipf_keys_are_skewed_and_their_order_is_checked() -> None:
+    backlog = Backlog(1000, keys=100, zipf=1.1)
+    busiest = [n for n, key in enumerate(backlog.keys_of_jobs()) if key == "key-0"]
+    assert len(busiest) > 150
+    verify(calls(busiest), backlog, set(busiest))
+    with pytest.raises(WrongResult, match="ran before"):
+        verify(calls(busiest[1:]), backlog, set(busiest[1:]))
+
+
+def test_a_steady_arrival_shows_waits_and_what_was_left() -> None:
+    text = markdown({"steady/pgbaton": [Figures(150, 1, 2, 0.5, 3, 40)]})
+    assert "| wait p50 3.0 ms, p99 40.0 ms, stopped after 50% of the jobs |" in text
+
+
 def test_a_stall_counts_as_time_and_later_calls_are_not_timed() -> None:
     stops = []
     meter = Meter(Cell("c", "pgbaton", TWO_KEYS, seconds=0.05), lambda: stops.append(True))
@@ -68,6 +82,7 @@ def test_the_ratios_are_of_medians() -> None:
 
 def test_our_cells_run_and_pass_their_checks(capsys: pytest.CaptureFixture[str]) -> None:
     names = ["plain/pgbaton-task", "plain/pgbaton-singly", "one-key/pgbaton"]
+    names += ["one-key/bare-loop", "zipf/pgbaton", "steady/pgbaton"]
     cells = f"^({'|'.join(names)})$"
     assert compare.main(["--cells", cells, "--runs", "1", "--scale", "0.01"]) == 0
     output = capsys.readouterr().out
