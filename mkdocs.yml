@@ -70,14 +70,11 @@ nav:
   - Spark:
       - Quick start: spark-quickstart.md
       - Enqueueing: spark.md
-      - spark-process.md
-      - spark-values.md
+      - Processing: spark-process.md
+      - Reading results: spark-runs.md
+      - Streams: spark-streams.md
+      - Clusters: spark-clusters.md
       - spark-data-source.md
-      - spark-streams.md
-      - spark-claims.md
-      - spark-runs.md
-      - spark-jdbc.md
-      - spark-clusters.md
   - Integrations:
       - python.md
       - django.md

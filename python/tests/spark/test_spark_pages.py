@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from datetime import timedelta
@@ -40,7 +39,7 @@ def test_the_example_of_the_readme(spark: SparkSession, dsn: str) -> None:
 
 
 def test_the_examples_of_processing(spark, dsn, conn):
-    first, set_up, daily = examples("docs/spark-process.md")
+    first, set_up, daily, _ = examples("docs/spark-process.md")
 
     class Crm(nullcontext):
         def __enter__(self):
@@ -51,7 +50,7 @@ def test_the_examples_of_processing(spark, dsn, conn):
 
     rows = [(f"e{at}", "ann", at) for at in (3, 1, 2)]
     events = spark.createDataFrame(rows, "event_id string, customer string, at int")
-    names = {"spark": spark, "dsn": dsn, "crm": Crm(), "open_crm": Crm}
+    names = {"spark": spark, "dsn": dsn, "open_crm": Crm}
     names["last_three_days"] = events.where("at > 1")
     conn.execute("select pgbaton.create_fifo_queue('crm')")
     conn.execute("""select pgbaton.enqueue_job('crm', '{"at": 1}', singleton_key => 'ann')""")
@@ -108,11 +107,10 @@ def test_the_examples_of_the_guide(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     [write] = examples("docs/spark.md")
-    stream, for_each, _, follow = examples("docs/spark-streams.md")
-    [compare] = examples("docs/spark-data-source.md")
-    [work_off] = examples("docs/spark-claims.md")
-    ended, rows_after, after = examples("docs/spark-runs.md")
-    inbox, by_stripe = examples("docs/spark-jdbc.md")
+    processed, stream, follow = examples("docs/spark-streams.md")
+    compare, inbox, by_stripe = examples("docs/spark-data-source.md")
+    work_off = examples("docs/spark-process.md")[-1]
+    ended, history, rows_after, after = examples("docs/spark-runs.md")
     for queue in ("flights", "orders"):
         conn.execute("select pgbaton.create_fifo_queue(%s)", [queue])
     conn.execute("select pgbaton.create_queue('mail')")
@@ -120,19 +118,8 @@ def test_the_examples_of_the_guide(
     (tmp_path / "orders" / "1.json").write_text('{"customer": "ann", "placed_at": 1}\n' * 3)
     orders = spark.readStream.schema("customer string, placed_at int").json(f"{tmp_path}/orders")
 
-    def work(batches: Iterator[Any]) -> Iterator[Any]:
-        """Within the test: Spark's workers cannot import its module."""
-        for batch in batches:
-            yield batch[["id"]].assign(result='"done"', error=None)
-
-    compared: list[tuple[int, int]] = []
-    names: dict[str, Any] = {
-        "spark": spark, "F": F, "dsn": dsn, "df": flights(spark), "orders": orders,
-        "compare": lambda *frames: compared.append(tuple(frame.count() for frame in frames)),
-        "work": work, "target": f"{tmp_path}/results",
-    }  # fmt: skip
-
-    exec(write, names)  # noqa: S102
+    names: dict[str, Any] = {"spark": spark, "dsn": dsn, "orders": orders, "push": print}
+    exec(write + history, names)  # noqa: S102
     assert (names["done"].inserted, names["history"].count()) == (2, 0)
 
     exec(stream.replace("/data", str(tmp_path)), names)  # noqa: S102
@@ -140,17 +127,16 @@ def test_the_examples_of_the_guide(
     names["stream"].stop()
     assert live(conn, "orders") == 3
 
-    exec(f"written = {for_each}", names)  # noqa: S102
-    written = names["written"].option("checkpointLocation", f"{tmp_path}/other").start()
+    conn.execute("select pgbaton.pause_queue('orders')")
     with pytest.raises(StreamingQueryException, match="needs a new stream_id"):
-        written.processAllAvailable()
+        exec(processed.replace("/data", f"{tmp_path}/other"), names)  # noqa: S102
     assert live(conn, "orders") == 3
 
     exec(compare, names)  # noqa: S102
-    assert compared == [(0, 2)]
+    assert names["counts"] == (0, 2)
 
-    exec(work_off, names)  # noqa: S102
-    assert spark.read.parquet(names["target"]).count() == 1
+    exec(work_off.replace("/data", str(tmp_path)), names)  # noqa: S102
+    assert spark.read.parquet(f"{tmp_path}/results").count() == 1
     states = "select state::text from pgbaton.jobs where queue = 'flights' order by id"
     assert [state for (state,) in conn.execute(states)] == ["completed", "pending"]
 
