@@ -108,7 +108,8 @@ def test_a_wait_times_out(q: Session, races_dsn: str) -> None:
     job = q.enqueue("q")
     call = "select count(*) from pgbaton.wait_for_outcomes(array[%s::bigint], %s)"
     assert q.one(call, job, "50 ms") == 0
-    for endless in (None, "2 days", "infinity"):
+    has_infinite_intervals = q.conn.info.server_version >= 170000
+    for endless in (None, "2 days", "infinity" if has_infinite_intervals else "1000 years"):
         assert q.refusal(call, job, endless) in ("22004", "22023"), endless
     with Client(races_dsn) as client:
         assert client.wait_for_outcomes([job], timedelta(milliseconds=50)) == []

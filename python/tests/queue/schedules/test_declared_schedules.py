@@ -73,7 +73,7 @@ def test_a_leftover_job_that_is_in_use_is_left_for_the_next_call(db, open_sessio
 def test_only_one_of_two_workers_removes_a_leftover(db, open_session, leftover):
     db.begin()
     assert db.one(REPORT, leftover) == [leftover]
-    second = open_session().start(REPORT.replace("'w'", "'other'"), leftover)
+    second = open_session().start(REPORT.replace("'w'", "'other'"), leftover).until_settled()
     db.commit()
     assert second.one() == []
 
