@@ -1,7 +1,7 @@
 -- Gives the first job of each span from _lock_successors the baton and a lease, and returns those jobs in the order of
 -- their positions. One update has the effect of _promote and _lease_in_place. lease: null uses the queue's.
 create or replace function pgbaton._lease_successors(
-    successors pgbaton.span[], worker_id text, lease_token bigint, lease interval
+    los bigint[], his bigint[], old_tokens bigint[], worker_id text, lease_token bigint, lease interval
 )
 returns pgbaton.span[]
 language plpgsql volatile
@@ -9,16 +9,8 @@ as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_span pgbaton.span;
-    v_los bigint[];
-    v_his bigint[];
-    v_tokens bigint[];
     v_leased pgbaton.span[];
 begin
-    foreach v_span in array successors loop
-        v_los := v_los || v_span.lo;
-        v_his := v_his || v_span.hi;
-        v_tokens := v_tokens || v_span.lease_token;
-    end loop;
     for v_span in
         update only pgbaton.span as s
         set
@@ -29,19 +21,17 @@ begin
             position = nextval('pgbaton.position_seq'),
             attempt = s.attempt + 1,
             lease_token = _lease_successors.lease_token,
-            lease_until = pgbaton._add_interval(v_now, coalesce(
-                _lease_successors.lease, (select q.lease from pgbaton.queue as q where q.id = s.queue_id)
-            )),
+            lease_until = pgbaton._add_interval(v_now, coalesce(lease, pgbaton._queue_lease(s.queue_id))),
             claimed_at = v_now,
             changed_at = null,
             worker_id = _lease_successors.worker_id
-        where s.lo = any (v_los)
+        where s.lo = any (los)
         returning s.*
     loop
         v_leased := v_leased || v_span;
     end loop;
-    if v_his <> v_los then
-        perform pgbaton._split_rest(v_leased, v_los, v_his, v_tokens);
+    if his <> los then
+        perform pgbaton._split_rest(v_leased, los, his, old_tokens);
     end if;
     return v_leased;
 end;

@@ -1,14 +1,17 @@
--- Locks and returns the first waiting span of each key whose baton these detached FIFO jobs held; null if there are
--- none. Leaves out a key that is paused, or whose first job is locked, not yet due, or not in one of lane_ids.
-create or replace function pgbaton._lock_successors(holders pgbaton.span[], lane_ids integer[])
-returns pgbaton.span[]
+-- Locks the first waiting span of each key whose baton these detached FIFO jobs held, and describes those spans in
+-- parallel arrays; null if there are none. Leaves out a key that is paused, or whose first job is locked, not yet due,
+-- or not in one of lane_ids.
+create or replace function pgbaton._lock_successors(
+    holders pgbaton.span[], lane_ids integer[], out los bigint[], out his bigint[], out lease_tokens bigint[]
+)
 language plpgsql volatile
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();
+    v_span record;
 begin
-    return nullif(array(
-        select locked.span
+    for v_span in
+        select locked.lo, locked.hi, locked.lease_token
         from unnest(holders) as h
         cross join lateral (
             select s.ctid as address from only pgbaton.span as s
@@ -21,7 +24,7 @@ begin
             limit 1
         ) as head
         cross join lateral (
-            select s as span, s.ctid as address from only pgbaton.span as s
+            select s.lo, s.hi, s.lease_token, s.ctid as address from only pgbaton.span as s
             where s.ctid = head.address and coalesce(s.run_at <= v_now, true)
                 and array_position(lane_ids, s.lane_id) is not null
             offset 0
@@ -32,6 +35,10 @@ begin
             select from pgbaton.paused_key as k where k.queue_id = h.queue_id and k.singleton_key = h.held_key
             offset 0
         )
-    ), '{}');
+    loop
+        los := los || v_span.lo;
+        his := his || v_span.hi;
+        lease_tokens := lease_tokens || v_span.lease_token;
+    end loop;
 end;
 $$;

@@ -32,6 +32,9 @@ begin
         select q.name from pgbaton.queue as q
         where q.name = any (v_names) and (v_allowed is null or q.id = any (v_allowed))
     );
+    if queues = v_names and v_types = '{null}' then  -- all jobs of one queue
+        return;
+    end if;
     if not queues @> array_remove(v_names, null) then
         unavailable := array(select unnest(array_remove(v_names, null)) except select unnest(queues) order by 1);
     end if;

@@ -186,8 +186,8 @@ class Watched(psycopg.BaseConnection[Any]):
     has_given_up = False
 
     @cached_property
-    def claim_cursors(self) -> dict[type, Any]:
-        """The cursors that claims reuse, by their loader of jsonb."""
+    def claim_cursors(self) -> dict[type, tuple[Any, list[str]]]:
+        """The cursors that claims reuse and their column names, by their loader of jsonb."""
         return {}
 
     def give_up(self) -> None:

@@ -35,6 +35,8 @@ SLOW_CALL = 5.0
 """Seconds without an answer after which the worker is not ready."""
 ANSWER_MARGIN = 2.0
 """Seconds for the error of statement_timeout to arrive."""
+JUST_USED = 0.002
+"""Seconds after a call in which the connection is not tested. A call that fails is repeated."""
 
 
 class Database(OwnConnection):
@@ -139,6 +141,11 @@ class Database(OwnConnection):
             else "cannot use the database"
         )
         self._log.worker(logging.WARNING, "lost database", f"{what}: {reason}")
+
+    async def _open(self) -> psycopg.AsyncConnection[Any]:
+        if self._connection and self.is_open and monotonic() - self.last_use < JUST_USED:
+            return self._connection
+        return await super()._open()
 
     async def _set_up(self, connection: AsyncWatchedConnection) -> None:
         """Leaves no timeout or prepared statement in a session that a pooler lends to others."""

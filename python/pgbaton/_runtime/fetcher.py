@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -117,8 +118,22 @@ class Fetcher:
         end = time.monotonic() + LINGER
         while 0 < len(pending) < context.settings.batch_size and not context.slots.is_idle:
             context.wake.clear()
-            if not await wait_for_event(context.wake, end - time.monotonic()):
+            if not await self._is_woken_within(end - time.monotonic()):
                 return
+
+    async def _is_woken_within(self, seconds: float) -> bool:
+        """Cheaper than wait_for_event, since no other task waits for this event."""
+        wake = self.context.wake
+
+        def end_wait() -> None:
+            if not wake.is_set():
+                wake.set()
+                wake.clear()
+
+        timer = asyncio.get_running_loop().call_later(seconds, end_wait)
+        await wake.wait()
+        timer.cancel()
+        return wake.is_set()
 
     async def _exchange(
         self,
@@ -131,7 +146,7 @@ class Fetcher:
         """None if the call failed; the outcomes are dealt with either way."""
         context, settings, lifecycle = self.context, self.context.settings, self.context.lifecycle
         sent_at: list[float] = []
-        own, plain = self.reporter.split(sent)
+        own, plain = self.reporter.split(sent, free)
 
         async def call() -> Exchange:
             nonlocal free, ahead
@@ -221,7 +236,7 @@ class Fetcher:
             return
         if not self._expects_work(seconds) and await self._rest():
             return
-        if slots.is_idle or not await wait_for_event(wake, LINGER):
+        if slots.is_idle or not await self._is_woken_within(LINGER):
             await self.waiter.wait(seconds)
 
     def _expects_work(self, seconds: float) -> bool:

@@ -299,13 +299,15 @@ async def _execute_claim(
     connection: AsyncWatchedConnection, statement: bytes, given: Required, loader: type[Loader]
 ) -> tuple[list[str], Rows]:
     """Reuses a cursor, which keeps its converters: a busy key costs one claim for each job."""
-    cursor = connection.claim_cursors.pop(loader, None) or _cursor(connection, loader)
+    kept = connection.claim_cursors.pop(loader, None)
+    cursor, columns = kept or (_cursor(connection, loader), [])
     await cursor.execute(statement, given, binary=True)
     rows, result = await cursor.fetchall(), cursor.pgresult
     assert result is not None
-    columns = calls.column_names(result)
+    if len(columns) != result.nfields:  # an upgrade only appends columns
+        columns = calls.column_names(result)
     result.clear()  # or the payloads would stay in memory
-    connection.claim_cursors[loader] = cursor
+    connection.claim_cursors[loader] = cursor, columns
     return columns, rows
 
 
