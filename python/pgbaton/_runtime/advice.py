@@ -129,7 +129,8 @@ class BusyKeyAdvice:
         if self._is_over:
             return
         jobs = exchange.jobs
-        if len(jobs) > free or (not exchange.exclusive and self._context.slots.is_idle):
+        has_drained = ended and not exchange.exclusive and self._context.slots.is_idle
+        if len(jobs) > free or has_drained:
             self._since = None
             return
         seconds = {(run.job.queue, run.job.singleton_key): run.seconds for run in ended}

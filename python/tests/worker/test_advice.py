@@ -117,6 +117,7 @@ def key_warnings(monkeypatch, handler=0.1, call=0.8, wait=5, keys="a", free=4, s
     watch = advice.BusyKeyAdvice(context)
     for now in range(60):
         watch.note_claim(ended, Stub(jobs=jobs, exclusive=set(keys * fifo)), free, now - call)
+        watch.note_claim([], Stub(jobs=[], exclusive=set()), 3, now)  # a poll for the spare slots
     return said
 
 
