@@ -35,7 +35,7 @@ def test_the_lock_satisfies_every_dependency(python):
         environment = {"python_version": python, "python_full_version": f"{python}.0"}
         return not wanted.marker or wanted.marker.evaluate(environment)
 
-    pins = [*map(Requirement, (ROOT / ".ci/constraints.txt").read_text().splitlines())]
+    pins = [*map(Requirement, (ROOT / ".ci/constraints.txt").read_text().splitlines()[1:])]
     assert all(str(pin.specifier).startswith("==") for pin in pins)
     locked = {pin.name: str(pin.specifier)[2:] for pin in filter(applies, pins)}
     for wanted in filter(applies, declared(EXTRAS)):
