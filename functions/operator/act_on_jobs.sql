@@ -8,7 +8,8 @@
 -- finished jobs, as delete_jobs). Jobs in other states are unchanged.
 -- dry_run: only counts the jobs, and allows max_rows up to 10,000.
 -- passed_over: jobs that were changed concurrently, or for which the queue's policy does not allow the action.
--- next_after: pass it as after to continue; null when there are no more.
+-- next_after: pass it as after to continue; null when there are no more. The calls together cover the jobs that matched
+-- at the first one and still do, once each; jobs that are enqueued or fail later are left alone.
 -- Raises PB001, PB009, PB010 (prioritize: too many lanes), 22004, 22007 or 22023.
 create or replace function pgbaton.act_on_jobs(
     action text, filter jsonb, reason text default null, max_rows integer default 100, after text default null,
@@ -30,7 +31,7 @@ declare
 begin
     perform pgbaton._check_max_rows('max_rows', max_rows, case when dry_run then 10000 else 1000 end);
     select f.job_ids, f.next_after into v_job_ids, next_after
-    from pgbaton._search(v_filter, v_queue_ids, max_rows, after, true) as f;
+    from pgbaton._action_page(v_filter, v_queue_ids, max_rows, after) as f;
     if action not in ('retry', 'skip', 'requeue') then
         v_job_ids := array(select unnest(v_job_ids) order by 1);  -- the lock order
     end if;

@@ -10,7 +10,7 @@ begin
     if after is null then
         return null;
     end if;
-    if after ~ '^t-?[0-9]{1,19}(_-?[0-9]{1,19})*$' and cardinality(v_parts) = any (lengths) then
+    if after ~ '^[tw]-?[0-9]{1,19}(_-?[0-9]{1,19})*$' and cardinality(v_parts) = any (lengths) then
         if (select max(abs(p.part::numeric)) from unnest(v_parts) as p (part)) <= 9223372036854775807 then
             return v_parts::bigint[];
         end if;

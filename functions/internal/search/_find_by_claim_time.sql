@@ -1,5 +1,7 @@
 -- A page of a key's finished and failed jobs, ordered by their last claim or, if never claimed, by when they finished.
 -- Reads all jobs of the key, because a retried job or a replacement can run much later or earlier than its id suggests.
+-- A job id as after continues from that job's place. If the job has left the list, that is where it last failed, as
+-- for a dead letter that was retried; or else the start.
 create or replace function pgbaton._find_by_claim_time(
     filter jsonb, queue_ids integer[], max_rows integer, after text, oldest_first boolean,
     out job_ids bigint[], out next_after text
@@ -9,16 +11,28 @@ as $$
 declare
     v_key constant text := filter ->> 'singleton_key';
     v_direction constant integer := case when oldest_first then 1 else -1 end;
-    v_after constant bigint[] := coalesce(pgbaton._cursor_parts(after, array[4]), '{}');
+    v_last_id constant bigint := coalesce((filter -> 'last_id')::bigint, 9223372036854775807);
+    v_job_id constant bigint := pgbaton._cursor_job_id(after);
+    v_after bigint[] := case when v_job_id is null then pgbaton._cursor_parts(after, array[4]) end;
     v_ids bigint[];
     v_cursors text[];
     v_found record;
 begin
+    if v_job_id is not null and (pgbaton._first_matches(array[v_job_id], filter, queue_ids, 1)).job_ids = '{}' then
+        select
+            array[
+                v_direction * pgbaton._micros(coalesce(e.claimed_at, e.failed_at)),
+                v_direction * pgbaton._micros(e.failed_at)
+            ] || pgbaton._sort_key(j.created_at, j.id, v_direction)
+        into v_after
+        from (select f.claimed_at, f.failed_at from pgbaton.job_error as f where f.job_id = v_job_id offset 0) as e
+        inner join pgbaton.job as j on j.id = v_job_id
+        order by e.failed_at desc
+        limit 1;
+    end if;
     -- The jobs of a key batch share one claim time. They finish one by one or as one range of ids, so the time of
     -- finishing and then _sort_key break the tie.
-    select array_agg(n.id order by n.sort_key), array_agg('t' || array_to_string(n.sort_key, '_') order by n.sort_key)
-    into v_ids, v_cursors
-    from (
+    with ended as (
         select j.id, e.sort_key
         from (
             select k.id, k.created_at from pgbaton.job as k where k.singleton_key = v_key offset 0
@@ -37,7 +51,13 @@ begin
                 limit 1
             ) as r
         ) as e
-        where e.sort_key > v_after and (queue_ids is null or e.queue_id = any (queue_ids))
+        where j.id <= v_last_id and (queue_ids is null or e.queue_id = any (queue_ids))
+    )
+    select array_agg(n.id order by n.sort_key), array_agg('t' || array_to_string(n.sort_key, '_') order by n.sort_key)
+    into v_ids, v_cursors
+    from (
+        select e.id, e.sort_key from ended as e
+        where e.sort_key > coalesce(v_after, (select a.sort_key from ended as a where a.id = v_job_id), '{}')
         order by e.sort_key
         limit greatest(max_rows, 4096) + 1
     ) as n;

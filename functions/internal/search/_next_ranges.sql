@@ -18,11 +18,13 @@ begin
         return query select r.* from pgbaton._ranges_of_ids(
             array(select i.id::bigint from jsonb_array_elements_text(filter -> 'ids') as i (id)), v_start, most,
             oldest_first
-        ) as r;
+        ) as r
+        where r.lo <= coalesce(bounds.last_id, r.lo);
     elsif kind = 'failed' then
         return query select r.* from pgbaton._ranges_failed(queue_ids, place.at, place.id, most, oldest_first) as r;
     elsif kind = 'leased' then
-        return query select r.* from pgbaton._ranges_leased(v_start, most, oldest_first) as r;
+        return query select r.* from pgbaton._ranges_leased(v_start, most, oldest_first) as r
+        where r.lo <= coalesce(bounds.last_id, r.lo);
     else
         return query select r.* from pgbaton._ranges_by_id(
             v_start, most, oldest_first, v_states = '{}' or not v_states <@ v_finished_states,

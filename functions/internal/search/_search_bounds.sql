@@ -1,6 +1,6 @@
 -- Translates the times in a filter into bounds on the column day and on job ids. The bounds cover jobs that were moved
 -- out of legacy daily partitions, which are stored under their _moved_day. Reads all live spans if the filter limits
--- the days; otherwise the id bounds are null.
+-- the days; otherwise only its last_id bounds the ids.
 create or replace function pgbaton._search_bounds(filter jsonb)
 returns pgbaton.search_bounds
 language plpgsql stable
@@ -20,6 +20,7 @@ declare
 begin
     v_bounds.first_day := v_first;
     v_bounds.last_day := v_last;
+    v_bounds.last_id := (filter -> 'last_id')::bigint;
     if v_first = '-infinity' and v_last = 'infinity' then
         return v_bounds;
     end if;
@@ -30,7 +31,7 @@ begin
     end if;
     select
         least(min(s.lo), v_stored.first_id, v_moved.first_id, 9223372036854775807),
-        greatest(max(s.hi), v_stored.last_id, v_moved.last_id, 0)
+        least(greatest(max(s.hi), v_stored.last_id, v_moved.last_id, 0), v_bounds.last_id)
     into v_bounds.first_id, v_bounds.last_id
     from pgbaton.span as s
     where s.day between v_first and v_last or s.day between v_first_moved and v_last_moved;

@@ -129,7 +129,7 @@ async def started_at(state: State, before: str) -> datetime:
 
 
 def stopping_at(before: datetime, action: str, search: JobSearch) -> JobSearch:
-    """Excludes jobs that fail again during a bulk retry, so that the action terminates."""
+    """Excludes jobs that failed after the count that the user confirmed."""
     if action not in RUNS_AGAIN:
         return search
     return search | {"ended_before": min(before, search.get("ended_before", before))}

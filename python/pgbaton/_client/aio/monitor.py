@@ -149,7 +149,7 @@ class MonitorCalls(OutcomeCalls):
             filter (JobSearch): a dict of conditions that a job must all meet; default {}, all jobs.
             max_rows (int): maximum number of ids, 1 to 10,000; default 50.
             after (str): next_after of the previous call, with the same filter; default none. A job
-                id continues in the order of ids.
+                id continues from that job's place in the list.
             oldest_first (bool): default false, the latest first, by time of enqueue. A search for
                 dead letters only is ordered by time of failure, and one for the finished jobs of a
                 singleton_key by when they ran.

@@ -278,7 +278,8 @@ class OperatorCalls(Caller):
     ) -> JobActions:
         """Applies an action to the jobs that match a filter, oldest first, in bounded steps.
 
-        Continue with next_after until it is None. Each call is recorded in the audit log.
+        Continue with next_after until it is None. The calls cover the jobs that matched at the
+        first one, once each. Each call is recorded in the audit log.
 
         Args:
             action (str): retry (failed jobs, in place), skip or requeue (failed jobs), reschedule

@@ -13,6 +13,7 @@ from pgbaton import Client, Worker, _assemble
 from pgbaton.cli import app
 
 ENDED = ["completed", "failed", "given_up"]
+LAST_ID = str(2**63 - 1)
 
 
 @pytest.fixture
@@ -29,6 +30,18 @@ def paged(client, search, size, oldest_first=False, after=None):
         ids += page.job_ids
         if (after := page.next_after) is None:
             return ids
+
+
+def paged_by_id(client, search, size, oldest_first=False, after=None):
+    """Continues from the last id of each page, and takes a short page for the last."""
+    ids = []
+    while True:
+        page = client.find_jobs(search, size, after, oldest_first).job_ids
+        assert not set(page) & set(ids)
+        ids += page
+        if len(page) < size:
+            return ids
+        after = str(page[-1])
 
 
 def skip_ids(conn, count):
@@ -71,6 +84,7 @@ def test_every_search_pages_by_time(conn, pool, oldest_first):
         for size in (9, 1000):
             found = paged(client, search, size, oldest_first)
             assert found == expected[:: 1 if oldest_first else -1], (search, size)
+        assert paged_by_id(client, search, 23, oldest_first) == found, search
 
 
 @pytest.mark.parametrize("behind", [0, 12_096, 12_160, 12_224, 1_000_000])
@@ -103,13 +117,63 @@ def test_a_job_that_lags_further(conn, pool, is_upgraded, oldest_first):
     found = paged(client, {}, 7, oldest_first)[:: 1 if oldest_first else -1]
     assert sorted(found) == sorted([*made, late])
     assert found == [*made, late] or not is_upgraded
+    found = paged_by_id(client, {}, 7, oldest_first, "0" if oldest_first else LAST_ID)
+    assert found[:: 1 if oldest_first else -1] == [*made, late]
 
 
-def test_an_id_as_cursor_continues_by_id(pool):
+def test_an_id_as_cursor_continues_from_its_place(pool):
     pool[0].create_queue("q")
-    ids = sorted(pool[n % 4].enqueue_job("q") for n in range(12))
-    assert paged(pool[0], {}, 2, after=str(ids[8])) == ids[7::-1]
-    assert paged(pool[0], {}, 2, oldest_first=True, after=str(ids[3])) == ids[4:]
+    ids = [pool[n % 4].enqueue_job("q") for n in range(12)]
+    for n, job_id in enumerate(ids):
+        assert paged(pool[0], {}, 2, after=str(job_id)) == ids[:n][::-1]
+        assert paged(pool[0], {}, 2, oldest_first=True, after=str(job_id)) == ids[n + 1 :]
+    assert paged(pool[0], {}, 2, True, "0") == paged(pool[0], {}, 2, False, LAST_ID)[::-1] == ids
+    assert paged(pool[0], {}, 2, False, "0") == paged(pool[0], {}, 2, True, "1000") == []
+
+
+@pytest.mark.parametrize("oldest_first", [False, True])
+@pytest.mark.parametrize("erased", [1, 5])
+def test_paging_from_an_erased_job_loses_none(pool, oldest_first, erased):
+    client = pool[0]
+    client.create_queue("q")
+    made = [pool[n % 4].enqueue_job("q") for n in range(24)]
+    client.cancel_jobs(job_ids=made)
+    seen, after = [], None
+    while ids := client.find_jobs({}, 5, after, oldest_first).job_ids:
+        seen += ids
+        after = str(ids[-1])
+        assert client.delete_jobs(job_ids=ids[-erased:])
+    assert set(seen) == set(made)
+    assert len(seen) == len(made) or erased == 1
+
+
+@pytest.mark.parametrize("oldest_first", [False, True])
+def test_paging_through_the_failures_of_a_key_while_retrying_them(pool, oldest_first):
+    client = pool[0]
+    client.create_queue("q", max_attempts=1)
+    made = [pool[n % 4].enqueue_job("q", singleton_key="k") for n in range(20)]
+    for job in client.claim_job_batch("w", ["q"], batch_size=20):
+        client.fail_job(job.id, "refused", job.lease_token)
+    search = {"singleton_key": "k", "states": ["failed", "given_up"]}
+    seen, after = [], None
+    while ids := client.find_jobs(search, 7, after, oldest_first).job_ids:
+        seen += ids
+        after = str(ids[-1])
+        client.retry_job("q", ids[-1])
+        for job in client.claim_job_batch("w", ["q"]):
+            client.complete_job(job.id, lease_token=job.lease_token)
+    assert seen == made[:: 1 if oldest_first else -1]
+
+
+def test_other_jobs_in_between_do_not_cut_a_page_by_id_short(pool):
+    quiet, busy, *_ = pool
+    for queue in "ab":
+        quiet.create_queue(queue)
+    made = quiet.enqueue_batch("a", range(3))
+    busy.enqueue_batch("b", range(5000))
+    made += quiet.enqueue_batch("a", range(3))
+    assert paged_by_id(quiet, {"queue": "a"}, 2, oldest_first=True) == made
+    assert paged_by_id(quiet, {"queue": "a"}, 2) == made[::-1]
 
 
 @pytest.mark.parametrize("after", ["t", "t1", "t1_2_x", "t1_2_3_4", "t1_2_9223372036854775808"])
@@ -141,6 +205,8 @@ def test_the_history_of_a_key_is_as_it_ran(conn, dsn, pool, options):
     search = {"queue": "q", "singleton_key": "k", "states": ENDED}
     assert paged(pool[0], search, 7) == made[::-1]
     assert paged(pool[0], search, 7, oldest_first=True) == made
+    assert paged_by_id(pool[0], search, 7) == made[::-1]
+    assert paged_by_id(pool[0], search, 7, oldest_first=True) == made
     waiting = [producer.enqueue_job("q", singleton_key="k") for producer in reversed(pool)]
     assert key_show(dsn, "q") == made[-10:] + waiting
     # What the guide recommends for Spark's reads.
