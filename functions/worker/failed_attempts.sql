@@ -25,8 +25,8 @@ declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
     v_tags constant text[] := pgbaton._normalize_tags(tags);
     -- A number that is named as a code, or one that stands alone.
-    v_number constant text := '(?:\m|_)(?:status|code|statuscode|errorcode|errno|error|http|signal|sqlstate|ora)'
-        || '[ :=#("''-]{1,4}(\d\w{0,9})\M|(?<![[:word:].:/-])(\d+)(?![[:word:]-]|[.:]\d)';
+    v_number constant text := E'(?:\\m|_)(?:status|code|statuscode|errorcode|errno|error|http|signal|sqlstate|ora)'
+        || E'[ :=#("''-]{1,4}(\\d\\w{0,9})\\M|(?<![[:word:].:/-])(\\d+)(?![[:word:]-]|[.:]\\d)';
     v_lane_ids integer[];
 begin
     perform pgbaton._require_action(v_queue, 'work');
@@ -61,7 +61,7 @@ begin
     ), numbers as (
         select
             m.*, n.place, coalesce(n.parts[1], n.parts[2]) as value,
-            n.parts[1] is not null or n.parts[2] ~ '^[345]\d\d$' as is_code,
+            n.parts[1] is not null or n.parts[2] ~ '^[345][0-9]{2}$' as is_code,
             dense_rank() over (partition by m.cause, n.place order by n.parts) as variant
         from normalized as m
         left join lateral regexp_matches(left(m.message, 300) collate "C", v_number, 'gi')

@@ -174,8 +174,8 @@ def test_invalid_requests_are_explained(
 
 
 def test_outcomes_are_limited_to_the_queue(gateway: Served, client: Client, path: str) -> None:
-    client.create_queue("elsewhere")
-    job = client.enqueue_job("elsewhere")
+    client.create_queue("other_outcomes")
+    job = client.enqueue_job("other_outcomes")
     assert gateway.status("GET", f"{path}/outcomes?id={job}") == 404
     assert gateway.status("GET", f"{path}/outcomes?id=999999") == 404
 

@@ -229,7 +229,7 @@ FAULTS = [
     ),
     Fault(
         "the end of a long waiting span is lost when its first job gets the baton",
-        "_promote",
+        "_split_rest",
         (("least(p.lo + 8, r.hi)", "least(p.lo + 7, r.hi)"),),
         "machine",
     ),

@@ -25,7 +25,7 @@ NEVER = {
     "_insert_plain_spans": LEASE | RAN | KEY,
     "_separate_jobs": LEASE | RAN | KEY,
     "_make_due": KEY | {"lease_until"},
-    "_promote": LEASE - {"lease_token"} | RAN | {"held_key", "slot"},
+    "_split_rest": LEASE - {"lease_token"} | RAN | {"held_key", "slot"},
 }  # fmt: skip
 
 

@@ -139,7 +139,7 @@ def test_a_job_that_gets_its_key_and_starts_counts_as_waiting(client, search):
 def test_jobs_that_snooze_again_are_covered(client, search):
     def snooze():
         for job in claim(client):
-            client.release_job(job.id, job.lease_token, reason="429")
+            client.release_jobs([job.id], job.lease_token, error_message="429")
 
     enqueue(client)
     snooze()
