@@ -12,7 +12,7 @@ from pgbaton import Client, _assemble
 PAGE = _assemble.source_root() / "docs" / "limits.md"
 
 
-def test_the_commands_of_the_page(client: Client, run: Command) -> None:
+def test_documented_limit_commands_run_and_show_the_limits(client: Client, run: Command) -> None:
     client.create_queue("webhooks")
     client.create_fifo_queue("hooks")
     [block] = re.findall(r"```sh\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)

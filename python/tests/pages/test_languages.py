@@ -132,7 +132,7 @@ def client(dsn: str) -> Iterator[Client]:
         yield client
 
 
-def test_jobs_are_done_in_order_and_failures_are_told(
+def test_jobs_run_in_order_and_failures_are_reported(
     dsn: str, client: Client, conn: Conn, language: Language
 ) -> None:
     """Ids beyond what a JavaScript number can hold are not rounded."""
@@ -157,9 +157,7 @@ def test_jobs_are_done_in_order_and_failures_are_told(
     assert client.list_workers() == []
 
 
-def test_a_job_that_makes_no_sense_fails_alone(
-    dsn: str, client: Client, language: Language
-) -> None:
+def test_a_malformed_job_fails_alone(dsn: str, client: Client, language: Language) -> None:
     with working(language, dsn) as worker:
         payloads = [None, 5, "ann", [], ["to"], {}, {"to": None, "sleep": "long"}]
         jobs = [client.enqueue_job("mail", p, singleton_key=f"{n}") for n, p in enumerate(payloads)]
@@ -186,7 +184,7 @@ def test_leases_are_extended_and_cancelled_jobs_stop(
         stop(worker)
 
 
-def test_what_was_taken_away_is_dropped_and_the_worker_goes_on(
+def test_a_worker_continues_after_a_lost_lease(
     dsn: str, client: Client, language: Language
 ) -> None:
     with working(language, dsn) as worker:

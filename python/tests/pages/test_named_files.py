@@ -79,14 +79,14 @@ def missing_targets(text: str) -> list[str]:
 
 
 @pytest.mark.parametrize("page", OF_TODAY, ids=lambda page: str(page.relative_to(ROOT)))
-def test_what_a_page_names_is_there(page: Path) -> None:
+def test_names_in_the_pages_exist(page: Path) -> None:
     text = prose(page)
     assert missing_paths(text, page) == []
     assert missing_functions(text) == []
     assert missing_targets(text) == []
 
 
-def test_the_roads_of_the_architecture_name_functions() -> None:
+def test_the_architecture_names_existing_functions() -> None:
     text = (ROOT / "ARCHITECTURE.md").read_text("utf-8")
     roads = text.split("## Code paths")[1].split("\n## ")[0]
     named = re.findall(r"`([a-z]+/_?\w+)`", roads)
@@ -103,7 +103,7 @@ def test_the_examples_of_style_are_in_the_tree() -> None:
         assert body.strip() in (ROOT / path).read_text("utf-8")
 
 
-def test_what_is_missing_is_noticed() -> None:
+def test_a_missing_name_is_noticed() -> None:
     page = ROOT / "README.md"
     assert missing_paths("`docs/nowhere.md` [a](docs/none.md)", page) == [
         "docs/nowhere.md",

@@ -114,14 +114,14 @@ def test_every_2xx_is_a_success(example: ModuleType, status: int) -> None:
 
 
 @pytest.mark.parametrize("status", [408, 425, 429, 500, 502, 503, 504, 599])
-def test_what_is_for_now_comes_again(example: ModuleType, status: int) -> None:
+def test_temporary_errors_are_retried(example: ModuleType, status: int) -> None:
     raised = delivered(example, status)
     assert type(raised) is Retry
     assert raised.after is None
 
 
 @pytest.mark.parametrize("status", [301, 307, 400, 401, 404, 409, 410, 422, 451])
-def test_what_would_be_the_same_again_is_given_up(example: ModuleType, status: int) -> None:
+def test_permanent_errors_are_not_retried(example: ModuleType, status: int) -> None:
     assert type(delivered(example, status)) is Fail
 
 
@@ -143,7 +143,7 @@ def test_a_receiver_says_how_long_to_wait(example: ModuleType) -> None:
         ("Fri, 01 Jan 2010 00:00:00", None),
     ],
 )
-def test_what_retry_after_says(example: ModuleType, said: str, wait: timedelta | None) -> None:
+def test_retry_after_is_parsed(example: ModuleType, said: str, wait: timedelta | None) -> None:
     assert example.wait_of(said) == wait
 
 
@@ -157,13 +157,13 @@ def test_what_retry_after_says(example: ModuleType, said: str, wait: timedelta |
         ([(2, 200), (1, 200)], 1),
     ],
 )
-def test_what_is_out_of_order(
+def test_order_violations_are_detected(
     example: ModuleType, arrivals: list[tuple[int, int | None]], violations: int
 ) -> None:
     assert example.order_violations([example.Arrival(*a) for a in arrivals]) == violations
 
 
-def test_what_is_not_right(example: ModuleType) -> None:
+def test_wrong_results_are_reported(example: ModuleType) -> None:
     right = {"accepted": 2, "given up": 1, "deliveries": 3, "lost": 0, "order violations": 0}
     assert example.is_right(right)
     for wrong in ({"accepted": 1}, {"lost": 1}, {"order violations": 1}):

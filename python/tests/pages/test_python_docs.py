@@ -22,7 +22,7 @@ def examples(page: str) -> list[str]:
     return re.findall(r"```python\n(.*?)```", (DOCS / page).read_text("utf-8"), re.DOTALL)
 
 
-def test_the_stream_is_worked_off(dsn: str) -> None:
+def test_the_stream_is_drained(dsn: str) -> None:
     names: dict[str, Any] = {}
     _, stream = examples("protocol.md")
     exec(stream, names)  # noqa: S102

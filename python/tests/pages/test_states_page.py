@@ -32,7 +32,7 @@ def test_every_state_has_a_meaning_and_a_place(states: ModuleType) -> None:
     assert names == states.PLACES.keys()
 
 
-def test_a_new_move_is_noticed(states: ModuleType, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_new_transition_is_noticed(states: ModuleType, monkeypatch: pytest.MonkeyPatch) -> None:
     moved = [*states.cells(), states.Cell("fifo", "skip_job", "stopped", "completed")]
     monkeypatch.setattr(states, "cells", lambda: iter(moved))
     assert states.page() != states.PAGE.read_text("utf-8")

@@ -95,7 +95,7 @@ def test_each_row_waits_for_its_own_jobs_once(
         assert claimed(conn, queue) == list(range(0, 300, 3))
 
 
-def test_a_run_that_comes_again_asks_for_no_job_that_is_gone(
+def test_repeating_a_run_succeeds_after_its_parent_job_is_deleted(
     spark: SparkSession, dsn: str, conn: Conn, parents: list[int], method: str
 ) -> None:
     df = spark.range(3).select(F.array(F.lit(parents[0])).alias("parents"), "id")
@@ -118,7 +118,7 @@ def test_a_run_that_comes_again_asks_for_no_job_that_is_gone(
         enqueue(df, dsn, "mail", **{**given, "run_id": "another"})
 
 
-def test_what_a_row_does_when_a_job_fails(
+def test_on_failed_column_sets_each_rows_response_to_a_failed_parent(
     spark: SparkSession, dsn: str, conn: Conn, parents: list[int], method: str
 ) -> None:
     df = rows(spark, parents)
@@ -135,7 +135,7 @@ def test_what_a_row_does_when_a_job_fails(
     assert states == {"active": 75, "unscheduled": 75, "pending": 150}
 
 
-def test_one_word_for_all_rows_says_nothing_about_those_that_wait_for_none(
+def test_constant_on_failed_accepts_rows_without_parents(
     spark: SparkSession, dsn: str, conn: Conn, parents: list[int], method: str
 ) -> None:
     df = rows(spark, parents)
@@ -149,7 +149,7 @@ def test_one_word_for_all_rows_says_nothing_about_those_that_wait_for_none(
     assert enqueue(df, dsn, "mail", payload=["n"], after=[]).inserted == 300
 
 
-def test_a_row_that_names_no_job_is_named(
+def test_unknown_parent_error_identifies_the_row(
     spark: SparkSession, dsn: str, conn: Conn, parents: list[int], method: str
 ) -> None:
     df = rows(spark, parents)
@@ -182,7 +182,7 @@ def test_a_row_that_names_no_job_goes_aside(
     assert payload["columns"]["after"] == "[999999]"
 
 
-def test_what_cannot_be_meant(
+def test_invalid_after_and_on_failed_are_rejected(
     spark: SparkSession, dsn: str, queues: None, parents: list[int]
 ) -> None:
     df = rows(spark, parents)

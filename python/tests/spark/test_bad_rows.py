@@ -54,7 +54,7 @@ def payloads(conn: Conn, queue: str) -> list[Any]:
     return [payload for (payload,) in found]
 
 
-def test_it_is_said_which_row_and_nothing_was_committed(
+def test_invalid_json_error_identifies_the_row_and_enqueues_nothing(
     spark: SparkSession, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     df = rows(spark, {250: '{"bad": …, ' + "x" * 100})
@@ -65,7 +65,7 @@ def test_it_is_said_which_row_and_nothing_was_committed(
     assert payloads(conn, "orders") == []
 
 
-def test_other_columns_too(
+def test_invalid_payload_key_dedup_or_job_type_error_identifies_the_row(
     spark: SparkSession, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     given = {name: name for name in ("key", "payload", "dedup", "job_type")}
@@ -115,7 +115,7 @@ def odd_rows(spark: SparkSession) -> DataFrame:
     return rows.select("n", *(F.expr(text).alias(name) for name, text in columns.items()))
 
 
-def test_all_that_the_database_refuses_goes_aside_with_its_reason(
+def test_rejected_rows_go_to_the_bad_rows_queue_with_a_reason(
     spark: SparkSession, dsn: str, conn: Conn, aside: str
 ) -> None:
     register(spark)
@@ -148,7 +148,7 @@ def test_jdbc_names_the_row_that_the_database_refuses(spark, dsn, conn, queues, 
     assert payloads(conn, "mail") == []
 
 
-def test_spark_and_the_database_need_not_agree_about_json(
+def test_postgresql_decides_which_json_payloads_are_valid(
     spark: SparkSession, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     fine = spark.createDataFrame([(text,) for text in FINE], "p string")
@@ -162,7 +162,7 @@ def test_spark_and_the_database_need_not_agree_about_json(
     assert len(payloads(conn, "mail")) == len(FINE)
 
 
-def test_bad_rows_go_aside_and_the_others_in_once(
+def test_repeating_a_run_duplicates_neither_good_nor_bad_rows(
     spark: SparkSession, dsn: str, conn: Conn, aside: str
 ) -> None:
     bad = {0: "{", 1: "\0", 149: '"\\u0000"', 299: "…"}
@@ -259,7 +259,9 @@ def test_two_queues_share_a_run_id_and_a_place_for_bad_rows(spark, dsn, conn, as
     assert in_table + len(payloads(conn, aside)) == 2
 
 
-def test_all_rows_bad_and_none(spark: SparkSession, dsn: str, conn: Conn, aside: str) -> None:
+def test_counts_are_correct_when_all_or_no_rows_are_bad(
+    spark: SparkSession, dsn: str, conn: Conn, aside: str
+) -> None:
     options: dict[str, Any] = {"on_bad_rows": "aside", "bad_rows_queue": aside, "payload": "p"}
     done = enqueue(rows(spark, dict.fromkeys(range(300), "{")), dsn, "mail", **options)
     assert (done.inserted, done.aside) == (0, 300)
@@ -301,7 +303,7 @@ def test_a_stream_puts_bad_rows_aside(
     assert rejects(conn) == [("{bad", "mail", run, "22P02") for run in ("c:0", "d:0")]
 
 
-def test_what_is_wrong_with_where_they_go(
+def test_invalid_bad_row_options_are_rejected(
     spark: SparkSession, dsn: str, conn: Conn, aside: str
 ) -> None:
     df = rows(spark, {})

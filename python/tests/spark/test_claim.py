@@ -228,7 +228,7 @@ def watch_heartbeats(monkeypatch: pytest.MonkeyPatch) -> Heartbeats:
     return beats
 
 
-def test_more_than_one_claim_can_hold(
+def test_a_large_claim_is_split_across_lease_tokens(
     spark: SparkSession, dsn: str, conn: Conn, jobs: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(_claim, "MOST_OF_A_CLAIM", 30)
@@ -240,7 +240,7 @@ def test_more_than_one_claim_can_hold(
         assert held.ack(held.jobs) == Settled(70, 0, 0)
 
 
-def test_buckets_are_parts_of_one_claim_each() -> None:
+def test_an_id_bucket_never_spans_two_lease_tokens() -> None:
     tokens = {job_id: job_id // 40 for job_id in range(100)}
     buckets = id_buckets(tokens, 4)
     assert [(b.lease_token, b.first, b.last) for b in buckets] == [
@@ -249,7 +249,7 @@ def test_buckets_are_parts_of_one_claim_each() -> None:
     assert id_buckets({}, 4) == []
 
 
-def test_what_failed_and_waits_is_not_lost(
+def test_repeating_fail_does_not_report_jobs_as_lost(
     spark: SparkSession, dsn: str, conn: Conn, jobs: None
 ) -> None:
     with claim(spark, dsn, "mail", 3) as held:

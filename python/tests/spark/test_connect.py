@@ -21,7 +21,7 @@ def empty_dsn(make_database: Callable[..., str], template: str) -> str:
     return make_database(template)
 
 
-def test_all_ways_of_reading_agree_and_a_run_comes_once(
+def test_reads_agree_and_enqueue_is_idempotent_on_spark_connect(
     dsn: str, empty_dsn: str, conn: psycopg.Connection[Any], queues: None, tmp_path: Path
 ) -> None:
     with psycopg.connect(empty_dsn, autocommit=True) as other:

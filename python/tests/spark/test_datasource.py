@@ -43,7 +43,7 @@ def payloads(conn: Conn) -> list[Any]:
 
 
 @pytest.mark.parametrize("kind", [pa.string(), pa.large_string()], ids=str)
-def test_a_nul_is_found_in_the_rows_of_a_chunk_and_in_no_others(kind: pa.DataType) -> None:
+def test_nul_detection_respects_arrow_slice_bounds(kind: pa.DataType) -> None:
     texts = pa.array(["a", "b\0", None, "", "c", None], kind)
     assert [n for n in range(len(texts)) if _has_nul(texts.slice(n, 1))] == [1]
     assert _has_nul(texts)
@@ -118,7 +118,7 @@ def test_a_thread_that_registers_can_use_the_format(
     assert payloads(conn) == [1]
 
 
-def test_rows_with_labels_need_no_other_lane(
+def test_rows_with_priority_and_job_type_reuse_the_existing_lane(
     spark: SparkSession, conn: Conn, write: Callable[..., None]
 ) -> None:
     conn.execute("select pgbaton.create_queue('one', max_lanes => 1)")
@@ -227,7 +227,7 @@ def test_a_named_run_is_enqueued_once(
         ),
     ],
 )
-def test_what_is_wrong_with_a_write_is_said_before_it_begins(
+def test_invalid_columns_and_options_are_rejected_before_writing(
     spark: SparkSession,
     conn: Conn,
     write: Callable[..., None],
@@ -240,7 +240,7 @@ def test_what_is_wrong_with_a_write_is_said_before_it_begins(
     assert payloads(conn) == []
 
 
-def test_an_option_that_is_missing_and_overwrite(
+def test_missing_options_and_overwrite_mode_are_rejected(
     spark: SparkSession, conn: Conn, dsn: str, write: Callable[..., None]
 ) -> None:
     df = spark.sql("select '1' as payload")
@@ -270,7 +270,7 @@ def test_an_option_that_is_missing_and_overwrite(
         ("dedup_id is empty", "'1' as payload, '' as dedup_id"),
     ],
 )
-def test_a_row_that_is_refused_refuses_them_all_and_shows_no_value(
+def test_a_bad_row_aborts_the_write_without_leaking_its_value(
     spark: SparkSession,
     conn: Conn,
     write: Callable[..., None],

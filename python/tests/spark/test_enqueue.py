@@ -57,7 +57,7 @@ def test_jobs_of_a_key_keep_the_order_of_order_by(
     assert steps_by_key(drain("orders")) == expected
 
 
-def test_several_columns_order_and_may_go_down(
+def test_order_by_accepts_multiple_and_descending_columns(
     spark: SparkSession, dsn: str, drain: Drain, method: str
 ) -> None:
     df = spark.createDataFrame(
@@ -67,7 +67,7 @@ def test_several_columns_order_and_may_go_down(
     assert steps_by_key(drain("orders")) == {"a": [6, 7, 8, 3, 4, 5, 0, 1, 2]}
 
 
-def test_a_key_that_is_made_by_chance_is_made_once(
+def test_a_random_key_expression_preserves_order_per_key(
     steps: DataFrame, dsn: str, drain: Drain, method: str
 ) -> None:
     chance = F.expr("cast(rand() * 5 as int)")
@@ -77,7 +77,7 @@ def test_a_key_that_is_made_by_chance_is_made_once(
     assert all(numbers == sorted(numbers) for numbers in found.values())
 
 
-def test_without_order_by_and_among_equals_the_rows_keep_their_order(
+def test_input_order_is_kept_for_ties_and_without_order_by(
     spark: SparkSession, dsn: str, drain: Drain, method: str
 ) -> None:
     df = spark.range(0, 1000, 1, 5).selectExpr("'a' as k", "cast(id as int) as step", "1 as same")
@@ -119,7 +119,7 @@ def test_payload_is_all_columns_a_list_of_them_or_one(
         assert [job[1] for job in drain("mail")] == [expected]
 
 
-def test_a_column_is_found_by_its_very_name(
+def test_column_names_may_contain_dots_and_backticks(
     spark: SparkSession, dsn: str, drain: Drain, method: str
 ) -> None:
     df = spark.createDataFrame([("x", 1), ("x", 2)], ["a.b", "c`d"])
@@ -128,7 +128,9 @@ def test_a_column_is_found_by_its_very_name(
     assert drain("orders") == expected
 
 
-def test_what_json_would_lose_is_refused(spark: SparkSession, dsn: str, queues: None) -> None:
+def test_duplicate_payload_fields_and_unsupported_map_keys_are_rejected(
+    spark: SparkSession, dsn: str, queues: None
+) -> None:
     df = spark.sql("select named_struct('id', 1) as o, named_struct('id', 2) as c")
     for message, payload in (
         ('payload has two members "id"', ["o.id", "c.id"]),
@@ -140,7 +142,7 @@ def test_what_json_would_lose_is_refused(spark: SparkSession, dsn: str, queues: 
             enqueue(df, dsn, "mail", payload=payload)
 
 
-def test_instants_are_iso_utc_and_what_json_lacks_is_text(
+def test_timestamps_nan_and_binary_are_encoded_as_json_strings(
     spark: SparkSession, dsn: str, drain: Drain, method: str
 ) -> None:
     df = spark.sql(
@@ -163,7 +165,7 @@ def test_instants_are_iso_utc_and_what_json_lacks_is_text(
     }
 
 
-def test_priority_is_one_for_all_or_a_column(
+def test_priority_accepts_a_constant_or_a_column(
     spark: SparkSession, dsn: str, drain: Drain, method: str
 ) -> None:
     df = spark.createDataFrame([(30,), (150,)], "p long")
@@ -189,7 +191,7 @@ def test_an_empty_dataframe_is_no_jobs(
     assert (done.inserted, done.deduped, done.already) == (0, 0, 0)
 
 
-def test_what_is_wrong_with_a_call_is_said_before_anything_is_written(
+def test_invalid_arguments_are_rejected_before_writing(
     steps: DataFrame, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     for message, arguments in (
@@ -231,7 +233,7 @@ def test_what_is_wrong_with_a_call_is_said_before_anything_is_written(
 
 
 @pytest.mark.parametrize("key", [None, ""])
-def test_a_fifo_row_without_key_refuses_them_all(
+def test_a_missing_fifo_key_aborts_the_whole_write(
     steps: DataFrame, dsn: str, conn: Conn, queues: None, method: str, key: str | None
 ) -> None:
     some = F.when(F.col("step") % 100 == 0, F.lit(key)).otherwise(F.col("k"))
@@ -274,12 +276,12 @@ def test_a_session_serves_other_threads_too(
         assert thread.submit(enqueue, steps, dsn, "mail").result().inserted == 3000
 
 
-def test_a_database_without_pgbaton_is_said_so(steps: DataFrame, empty_dsn: str) -> None:
+def test_missing_schema_raises_incompatible_server(steps: DataFrame, empty_dsn: str) -> None:
     with pytest.raises(IncompatibleServer, match="not installed"):
         enqueue(steps, empty_dsn, "mail")
 
 
-def test_two_columns_of_one_name_need_a_choice(spark: SparkSession, dsn: str, queues: None) -> None:
+def test_duplicate_column_names_are_rejected(spark: SparkSession, dsn: str, queues: None) -> None:
     schema = StructType([StructField("a", IntegerType()), StructField("a", StringType())])
     with pytest.raises(ValueError, match="same name"):
         enqueue(spark.createDataFrame([(1, "x")], schema), dsn, "mail")
@@ -314,7 +316,7 @@ def test_a_producer_needs_no_other_role(
     assert len(drain("orders")) == 3000
 
 
-def test_without_a_jar_one_line_says_so(
+def test_missing_jdbc_driver_falls_back_to_the_data_source_with_a_notice(
     steps: DataFrame,
     dsn: str,
     queues: None,

@@ -222,7 +222,7 @@ def test_connection_of_the_driver_lost_after_spark_commit(
 
 
 # The run comes again ----------------------------------------------------------------------------
-def test_run_that_was_half_done_is_finished_but_not_with_other_partitions_or_data(
+def test_resuming_a_partial_0_1_run_requires_the_same_partitions_and_data(
     spark: SparkSession, dsn: str, conn: Conn, queues: None
 ) -> None:
     """Version 0.1 committed each partition by itself; this one lacks its last."""
@@ -251,7 +251,7 @@ def test_run_that_was_half_done_is_finished_but_not_with_other_partitions_or_dat
     assert_each_row_once(conn)
 
 
-def test_run_in_one_transaction_may_come_again_in_other_partitions_but_not_with_other_data(
+def test_repeating_a_run_allows_repartitioning_but_rejects_changed_data(
     spark: SparkSession, dsn: str, conn: Conn, queues: None
 ) -> None:
     options = {"run_id": "night", "method": "datasource"}

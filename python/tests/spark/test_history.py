@@ -17,7 +17,7 @@ Drain = Callable[[str], list[tuple[Any, ...]]]
 
 
 @pytest.mark.parametrize("partitions", [1, 3])
-def test_what_went_in_comes_back(
+def test_read_history_returns_every_completed_job_of_the_queue(
     spark: SparkSession, dsn: str, drain: Drain, method: str, partitions: int
 ) -> None:
     df = spark.range(1000).selectExpr("concat('k', id % 9) as k", "cast(id as int) as n")
@@ -60,7 +60,7 @@ def test_every_column_says_what_the_database_says(
     assert found == expected
 
 
-def test_it_has_the_same_schema_both_ways_and_empty(
+def test_empty_history_has_the_same_schema_with_and_without_jdbc(
     spark: SparkSession, dsn: str, queues: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from pgbaton.spark import _jdbc
@@ -72,7 +72,9 @@ def test_it_has_the_same_schema_both_ways_and_empty(
     assert with_jar.count() == without.count() == 0
 
 
-def test_bad_calls(spark: SparkSession, dsn: str, queues: None) -> None:
+def test_read_history_rejects_an_unknown_queue_and_zero_partitions(
+    spark: SparkSession, dsn: str, queues: None
+) -> None:
     with pytest.raises(UnknownQueue):
         read_history(spark, dsn, "nope")
     with pytest.raises(ValueError, match="partitions is 0"):

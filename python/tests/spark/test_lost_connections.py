@@ -38,7 +38,7 @@ CASES = pytest.mark.parametrize(
 
 
 @CASES
-def test_a_commit(write, fail, expected):
+def test_a_commit_is_retried_after_a_lost_connection(write, fail, expected):
     steps = iter([fail, lambda connection: COUNTS])
     commit = SimpleNamespace(write=write, execute=lambda connection: next(steps)(connection))
     with expected:
@@ -46,7 +46,7 @@ def test_a_commit(write, fail, expected):
 
 
 @CASES
-def test_a_slice(write, fail, expected, monkeypatch):
+def test_a_slice_commit_is_retried_after_a_lost_connection(write, fail, expected, monkeypatch):
     def commit_next(progress, connection):
         progress.is_done = next(steps)(connection)
 

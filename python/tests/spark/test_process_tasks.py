@@ -112,7 +112,7 @@ def test_a_sender_outlives_its_tasks_in_one_process(call, client, send, tmp_path
     assert (len(list(tmp_path.glob("*.sent"))), caplog.text) == (3, "")
 
 
-def test_a_sender_is_never_cut_off_in_silence(call, client, send, caplog, capfd):
+def test_background_threads_killed_at_process_exit_are_reported(call, client, send, caplog, capfd):
     client.enqueue_job("q")
     call(send).finish()
     end_spark_worker()
@@ -166,7 +166,7 @@ def test_a_thread_that_returns_late_is_reported_and_completes(call, client, capl
     assert len(logged(caplog, "exceeded its timeout")) == 1
 
 
-def test_one_task_starts_ahead_of_a_job_by_the_time_that_workers_need(call, client):
+def test_a_task_starts_early_by_the_measured_worker_startup_time(call, client):
     client.enqueue_job("q", run_at=datetime.now(UTC) + timedelta(seconds=55))
     idle, pool = call(print), SimpleNamespace(active={})
     dispatcher = Dispatcher(idle.plan, [idle.database], pool, idle.monitor, 8, inf, None)

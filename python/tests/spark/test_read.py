@@ -95,7 +95,7 @@ NEWEST = {"live": "created_at", "all": "created_at", "finished": "finished_at"}
 
 
 @pytest.mark.parametrize("kind", NEWEST)
-def test_no_answer_depends_on_another_use_of_the_dataframe(
+def test_filters_on_a_reused_dataframe_are_independent(
     spark: SparkSession, dsn: str, conn: Conn, jobs: None, kind: str
 ) -> None:
     """Disjoint filters of one DataFrame, one after the other, joined, in unions and in SQL."""
@@ -203,7 +203,7 @@ def test_the_database_filters_by_options(
     assert read_history(spark, dsn, state="failed").count() == 0
 
 
-def test_ranges_hold_as_many_jobs(
+def test_read_partitions_are_balanced_despite_id_gaps(
     spark: SparkSession, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     """Of 3 finished jobs a thousand ids before 600 others."""

@@ -96,7 +96,7 @@ def test_a_transaction_held_open_across_batches_is_delivered_once(
     assert sink.run() == 0
 
 
-def test_a_reader_by_itself(
+def test_stream_reader_returns_the_jobs_between_two_offsets(
     dsn: str, conn: Conn, spark: SparkSession, claimed: tuple[list[int], int]
 ) -> None:
     """Offsets, ranges and rows, without a query around them."""
@@ -122,7 +122,7 @@ def test_a_reader_by_itself(
         assert reader.partitions(until, until) == []
 
 
-def test_a_batch_has_about_as_many_jobs_as_is_said(
+def test_max_jobs_per_trigger_bounds_batches_across_a_restart(
     spark: SparkSession, dsn: str, conn: Conn, claimed: tuple[list[int], int], tmp_path: Path
 ) -> None:
     """All ended in one transaction; between two runs the most that a batch may have changes."""
@@ -147,7 +147,7 @@ def test_a_batch_has_about_as_many_jobs_as_is_said(
     assert Sink(spark, dsn, tmp_path).run() == 0
 
 
-def test_what_the_progress_of_a_stream_says(
+def test_stream_progress_reports_row_counts_and_offsets(
     spark: SparkSession, dsn: str, conn: Conn, claimed: tuple[list[int], int], tmp_path: Path
 ) -> None:
     """As docs/spark-streams.md has it."""

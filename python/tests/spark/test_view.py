@@ -60,7 +60,7 @@ def by_stripe(df: DataFrame) -> DataFrame:
 
 
 @pytest.mark.parametrize("order", ["by key", "by stripe"])
-def test_a_fifo_queue_whatever_the_partitions(
+def test_partitioned_inbox_writes_keep_fifo_order_without_duplicates(
     spark: SparkSession,
     dsn: str,
     conn: Conn,

@@ -132,7 +132,9 @@ def test_a_rollback_continues_despite_a_leftover_job(
         ({}, "unknown", True),
     ],
 )
-def test_only_a_run_that_does_not_fit_is_removed(dsn, client, conn, payload, job_type, is_removed):
+def test_a_scheduled_job_is_removed_only_if_no_task_accepts_it(
+    dsn, client, conn, payload, job_type, is_removed
+):
     failed_run(client, payload, job_type)
     worker = worker_of(dsn, periodic(takes_rows, aliases=["earlier"]))
     assert removes(worker, client, conn) == is_removed

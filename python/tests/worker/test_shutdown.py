@@ -210,9 +210,7 @@ def test_claimed_but_unstarted_jobs_are_released(
 
 
 @pytest.mark.parametrize("end", ["stopped", "cancelled"])
-def test_a_job_that_waits_for_the_event_loop_does_not_start_after_the_end(
-    dsn, client, monkeypatch, end
-):
+def test_a_queued_async_job_does_not_start_after_stop_or_cancel(dsn, client, monkeypatch, end):
     monkeypatch.setattr("pgbaton._runtime.handover.PATIENCE", 600.0)
     seen = []
     worker = Worker(dsn)
@@ -352,7 +350,7 @@ def test_shutdown_ends_in_time_whatever_the_server_does(
             conn.execute("rollback")
 
 
-def test_a_call_that_takes_too_long_is_made_again(
+def test_a_database_call_is_retried_after_call_timeout(
     dsn: str, client: Client, conn: psycopg.Connection[Any], caplog
 ) -> None:
     # A slow call at the start is not repeated, so the first connection has a timeout of its own.
@@ -372,7 +370,9 @@ def test_a_call_that_takes_too_long_is_made_again(
         wait_for_state(client, client.enqueue_job("mail"), "completed")
 
 
-def test_a_stop_counts_before_the_first_run_but_not_after_a_run(dsn: str, client: Client) -> None:
+def test_stop_applies_before_the_first_run_and_is_ignored_between_runs(
+    dsn: str, client: Client
+) -> None:
     worker = Worker(dsn)
     worker.handler("mail")(lambda job: None)
     waiting = client.enqueue_job("mail")

@@ -563,7 +563,7 @@ def test_two_completions_of_a_key_allow_two_starts(
     sound()
 
 
-def test_a_key_fills_while_one_of_its_jobs_ends(
+def test_a_concurrent_claim_and_completion_lose_no_key_slot(
     db: Session, open_session: Open, sound: Sound
 ) -> None:
     """Who ends did not see it full, who started did not see the end: the place is not lost."""
@@ -830,7 +830,7 @@ def test_concurrent_claims_obey_a_key_rate(
 
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("policy", KEYED)
-def test_a_start_that_an_older_snapshot_does_not_see(
+def test_a_claim_on_an_old_snapshot_cannot_exceed_the_key_rate(
     db: Session, open_session: Open, sound: Sound, policy: str, level: str
 ) -> None:
     create(db, policy, ONE_AN_HOUR)
@@ -916,7 +916,7 @@ def test_removing_a_key_rate_waits_for_a_claim_that_defers_a_job(
 @pytest.mark.parametrize(
     "was", ["key_rate_count => 5, key_rate_interval => '1 hour'", "max_running => 9"]
 )
-def test_a_claim_under_way_obeys_the_rate_of_keys_that_is_set_meanwhile(
+def test_a_running_claim_obeys_a_concurrently_set_key_rate(
     db: Session, gate: Session, open_session: Open, sound: Sound, was: LiteralString
 ) -> None:
     create(db, "fifo", was)
@@ -1129,7 +1129,7 @@ def test_a_claim_does_not_read_rate_limited_keys(db: Session, open_session: Open
 
 
 @pytest.mark.parametrize("level", LEVELS)
-def test_a_claim_that_looks_again_gets_no_second_job_of_a_key(
+def test_a_claim_that_rescans_takes_only_one_job_per_key(
     db: Session, open_session: Open, sound: Sound, level: str
 ) -> None:
     """It sets a job of a paused key aside; meanwhile somebody leaves its key to the next claim."""

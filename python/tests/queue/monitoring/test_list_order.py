@@ -214,7 +214,7 @@ def test_the_history_of_a_key_is_as_it_ran(conn, dsn, pool, options):
     assert [job_id for (job_id,) in rows] == made
 
 
-def test_a_dead_letter_stands_where_it_last_ran(dsn, pool):
+def test_key_history_orders_a_dead_letter_by_its_last_attempt(dsn, pool):
     client = pool[0]
     client.create_fifo_queue("q", max_attempts=1, on_exhausted="continue")
     retried, skipped, dead, done = (p.enqueue_job("q", singleton_key="k") for p in pool)

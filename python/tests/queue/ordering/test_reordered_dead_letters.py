@@ -14,7 +14,7 @@ from invariants import assert_sound
         ("create_queue('q')", "set_fifo_mode('q', true)"),
     ],
 )
-def test_dead_letters_from_before_a_change(db, create, change):
+def test_dead_letters_retry_in_order_after_a_switch_to_blocking_fifo(db, create, change):
     db.rows(f"select pgbaton.{create}")
     jobs = [db.enqueue("q", "k") for _ in range(2)]
     for job in jobs:

@@ -80,7 +80,7 @@ def test_only_one_of_two_workers_removes_a_leftover(db, open_session, leftover):
 
 @pytest.mark.parametrize("has_failed", [False, True])
 @pytest.mark.parametrize("policy", ["fifo", "singleton", "stately", "short", "exclusive"])
-def test_removal_and_retry_leave_the_key_sound(db, clock, policy, has_failed):
+def test_a_removed_scheduled_job_can_be_retried_and_claimed(db, clock, policy, has_failed):
     db.rows("select pgbaton.update_queue('q', policy => %s, retry_delay => '1 hour')", policy)
     db.one(DECLARE)
     first = db.one("select pgbaton.run_schedule('s')")
