@@ -7,6 +7,8 @@ import pytest
 
 from pgbaton import Client
 
+pytestmark = pytest.mark.slow
+
 JOBS = 6
 
 
@@ -150,7 +152,7 @@ def test_jobs_that_snooze_again_are_covered(client, search):
 def test_holders_that_become_due_are_covered(conn, client, search):
     client.create_fifo_queue("f")
     for key in "abcdef":
-        client.enqueue_job("f", singleton_key=key, run_in=timedelta(hours=1))
+        client.enqueue_job("f", singleton_key=key, delay=timedelta(hours=1))
     set_clock(conn, "clock_timestamp() + interval '2 hours'")
     assert act(client, "cancel", search, client.run_maintenance) == 6
 

@@ -57,6 +57,7 @@ def key_show(dsn, queue, *options):
 
 
 @pytest.mark.parametrize("oldest_first", [False, True])
+@pytest.mark.slow
 def test_every_search_pages_by_time(conn, pool, oldest_first):
     dice = random.Random(7)  # noqa: S311
     client = pool[0]
