@@ -39,6 +39,7 @@ begin
                     select (max(greatest(s.position, s.key_position + s.hi - s.lo)) / 64 + 1) * 64
                     from pgbaton.span as s
                 ), 0),
+                ('pgbaton.position_seq', (select max(t.position) from pgbaton.turn as t), 0),
                 ('pgbaton.lease_token_seq', (
                     select greatest(max(s.lease_token % pgbaton._first_key_batch_token()), pgbaton._token_clock())
                     from pgbaton.span as s
@@ -51,8 +52,8 @@ begin
                     (select max(q.id) from pgbaton.queue as q), (select max(h.queue_id) from pgbaton.job_history as h)
                 ), 0),
                 ('pgbaton.lane_id_seq', greatest(
-                    (select max(l.id) from pgbaton.lane as l),
-                    (select max(h.lane_id) from pgbaton.job_history_default as h)
+                    (select greatest(max(l.id), -min(l.id)) from pgbaton.lane as l),
+                    (select greatest(max(h.lane_id), -min(h.lane_id)) from pgbaton.job_history_default as h)
                 ), 0),
                 ('pgbaton.audit_id_seq', (select max(a.id) from pgbaton.audit as a), 0),
                 ('pgbaton.permit_seq', greatest(

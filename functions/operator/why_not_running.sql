@@ -31,6 +31,7 @@ declare
         from pgbaton._sequences_behind() as b
         where v_job.finished_at is null
     );
+    v_held constant text := pgbaton._why_held(job_id, v_queue, v_span.lane_id);
     v_causes record;
     v_failure_advice text;
     v_answer text;
@@ -87,6 +88,7 @@ begin
             'Job %s holds its key, which is paused. Call pgbaton.resume_key(%L, %L).',
             job_id, v_job.queue, v_job.singleton_key
         )
+        when v_held is not null then v_held
         when v_queue.is_limited
             and (pgbaton._queues_with_capacity(array[v_queue.id], array[v_queue.id])).open_ids = '{}'
         then pgbaton._why_queue_limited(job_id, v_queue)

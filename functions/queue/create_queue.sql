@@ -35,7 +35,7 @@ declare
     v_wanted pgbaton.queue := row(
         null, queue, policy, on_exhausted, max_attempts, retry_delay, retry_backoff, retry_delay_max,
         backoff_schedule[:], lease, retention, dead_letter_retention, max_lanes, description, false, pgbaton._now(),
-        false, false
+        false, false, false
     );
     v_existing pgbaton.queue;
     v_differing text;
@@ -65,6 +65,7 @@ begin
     v_wanted.is_paused := v_existing.is_paused;
     v_wanted.created_at := v_existing.created_at;
     v_wanted.is_limited := v_existing.is_limited;
+    v_wanted.has_tenants := v_existing.has_tenants;
     v_wanted.is_reordered := v_existing.is_reordered;
     if v_wanted is distinct from v_existing then
         select string_agg(w.key, ', ' order by w.key collate "C") into v_differing

@@ -38,6 +38,9 @@ begin
         select l.ctid from pgbaton.baton_lock as l where l.queue_id = v_queue.id for update skip locked
     ));
     delete from pgbaton.paused_key as k where k.queue_id = v_queue.id;
+    -- Maintenance deletes the turns, pauses and starts of its tenants.
+    delete from pgbaton.tenant_limit as l where l.queue_id = v_queue.id;
+    delete from pgbaton.tenant_usage as u where u.queue_id = v_queue.id;
     delete from pgbaton.dedup as d where d.queue_id = v_queue.id;
     delete from pgbaton.subscription as s where s.queue_id = v_queue.id;
     delete from pgbaton.schedule as s where s.queue_id = v_queue.id;
@@ -54,7 +57,7 @@ begin
     delete from pgbaton.queue_limit as l where l.queue_id = v_queue.id;
     delete from pgbaton.lease_loss as l where l.queue_id = v_queue.id;
     delete from pgbaton.watermark as w using pgbaton.lane as l
-    where w.kind = 'lane' and w.lane_id = l.id and l.queue_id = v_queue.id;
+    where w.kind in ('lane', 'turn') and w.lane_id = l.id and l.queue_id = v_queue.id;
     delete from pgbaton.rewind as r using pgbaton.lane as l where r.lane_id = l.id and l.queue_id = v_queue.id;
     delete from pgbaton.lane as l where l.queue_id = v_queue.id;
     delete from pgbaton.queue as q where q.id = v_queue.id;

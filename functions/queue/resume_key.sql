@@ -22,7 +22,7 @@ begin
             and s.state in ('pending', 'retry', 'unknown_retry') and coalesce(s.run_at <= pgbaton._now(), true)
         returning s.lane_id into v_lane_id;
         if found then
-            perform pgbaton._wake_lanes(array[v_lane_id]);
+            perform pgbaton._add_turns(array[v_lane_id]), pgbaton._wake_lanes(array[v_lane_id]);
         else
             -- Until this commits, a claim may still park the key's next holder (_park_paused_jobs). Both leave an
             -- event, so the key is checked again whichever commits last.

@@ -1,4 +1,4 @@
--- Resumes a queue after pause_queue. Raises PB001 or 22004.
+-- Resumes a queue after pause_queue, or after a timed pause that a worker asked for. Raises PB001 or 22004.
 create or replace function pgbaton.resume_queue(queue text)
 returns void
 language plpgsql volatile security definer
@@ -10,10 +10,13 @@ set jit = off
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._lock_queue_row(queue);
+    v_had_timed_pause boolean;
 begin
     perform pgbaton._require_action(v_queue, 'operate');
+    delete from pgbaton.timed_pause as p where p.queue_id = v_queue.id and p.tenant = '' and p.ends_at > pgbaton._now();
+    v_had_timed_pause := found;
     update pgbaton.queue as q set is_paused = false where q.id = v_queue.id and q.is_paused <> false;
-    if found then
+    if found or v_had_timed_pause then
         perform pgbaton._audit('resume_queue', queue, null, null, null);
         perform pgbaton._wake_all_lanes(v_queue.id);
     end if;

@@ -46,6 +46,11 @@ begin
             where s.queue_id = q.id and s.singleton_key is not null and s.held_key is null and s.state <> 'waiting'
         )
     where q.id = v_queue.id;
+    perform pgbaton._reopen_lanes(array(
+        select l.id from pgbaton.lane as l
+        where l.queue_id = v_queue.id and l.tenant > ''
+            and exists (select from pgbaton.claimable_span as s where s.lane_id = l.id offset 0)
+    ));
     perform pgbaton._audit('set_fifo_mode', queue, null, null, enabled::text);
 end;
 $$;

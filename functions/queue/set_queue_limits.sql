@@ -79,10 +79,7 @@ begin
     if not v_is_changed then
         return;
     end if;
-    update pgbaton.queue as q set is_limited = exists (
-        select from pgbaton.queue_limit as l where l.queue_id = v_queue.id
-    )
-    where q.id = v_queue.id;
+    update pgbaton.queue as q set is_limited = pgbaton._has_limits(q.id) where q.id = v_queue.id;
     perform nextval('pgbaton.edge_seq');  -- for _has_dependencies_or_limits
     if v_are_keys_changed then
         perform pgbaton._resume_throttled_jobs(v_queue.id, pgbaton._now());

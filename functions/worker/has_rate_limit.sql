@@ -1,5 +1,5 @@
--- Whether a queue limits how often jobs start, in total or for each key. A worker must then start each claimed job at
--- most once. Raises PB001, PB009 or 22004.
+-- Whether a queue limits how often jobs start, in total or for each key or tenant. A worker must then start each
+-- claimed job at most once. Raises PB001, PB009 or 22004.
 create or replace function pgbaton.has_rate_limit(queue text)
 returns boolean
 language plpgsql stable security definer
@@ -13,7 +13,7 @@ declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
 begin
     perform pgbaton._require_action(v_queue, 'work');
-    return exists (
+    return pgbaton._has_tenant_rate(v_queue.id) or exists (
         select from pgbaton.queue_limit as l where l.queue_id = v_queue.id and l.kind in ('rate', 'key_rate')
     );
 end;

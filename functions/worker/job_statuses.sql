@@ -1,7 +1,7 @@
 -- Says what live jobs are doing or waiting for, such as the examples of queue_progress. Other ids are omitted.
 --
--- status: running, ready, "rate limit" or "concurrency limit" (of the queue), backing_off, delayed, key (it is behind
--- another job), dependency, failed, "paused queue" or "paused key".
+-- status: running, ready, "rate limit" or "concurrency limit" (of the queue or tenant), backing_off, delayed (also by a
+-- timed pause), key (it is behind another job), dependency, failed, "paused queue" or "paused key".
 -- wait: the time until its lease expires, it is due, or the rate allows the next start.
 -- worker_id and worker_last_seen: the worker of a running job, and the time since its last heartbeat or the claim.
 -- Raises 22004 or 2202E.
@@ -35,9 +35,19 @@ begin
             when status in ('backing_off', 'delayed') then v_span.run_at
         end;
         if status = 'ready' then
-            if (pgbaton._queues_with_capacity(array[v_span.queue_id], array[v_span.queue_id])).open_ids = '{}' then
+            v_until := pgbaton._lane_paused_until(v_span.lane_id, v_now);
+            if v_until is not null then
+                status := 'delayed';
+            elsif (pgbaton._queues_with_capacity(array[v_span.queue_id], array[v_span.queue_id])).open_ids = '{}' then
                 v_until := pgbaton._next_start(v_span.queue_id, v_now);
                 status := case when v_until is null then 'concurrency limit' else 'rate limit' end;
+            elsif v_span.lane_id < 0 then
+                select c.next_at, case c.held_by
+                    when 'rate' then 'rate limit' when 'max_running' then 'concurrency limit' else status
+                end
+                into v_until, status
+                from pgbaton.lane as l cross join lateral pgbaton._tenant_capacity(l.queue_id, l.tenant, v_now) as c
+                where l.id = v_span.lane_id;
             end if;
         end if;
         wait := case when isfinite(v_until) then greatest(v_until, v_now) - v_now end;

@@ -6,7 +6,8 @@
 --
 -- job_type and tags: only the jobs that a worker with this filter claims.
 -- since: adds a row for the jobs completed since then, and gives jobs that failed before it the status failed_earlier.
--- horizon: how far ahead a delayed job still counts as waiting; null is any time.
+-- horizon: how far ahead a delayed job still counts as waiting; null is any time. The end of a timed pause of
+-- its queue or tenant counts like a delay.
 -- quick: returns only one row, with a partial count, if a job is running or ready. Otherwise it reads all live jobs.
 -- Raises PB001, PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.queue_progress(
@@ -25,6 +26,7 @@ declare
     v_tags constant text[] := pgbaton._normalize_tags(tags);
     v_queue_ids integer[];
     v_lane_ids integer[];
+    v_horizon_at timestamptz;
 begin
     perform pgbaton._check_flat('queues', array_ndims(queues)), pgbaton._check_duration('horizon', horizon);
     if queues is null or array_position(queues, null) is not null then
@@ -40,6 +42,7 @@ begin
             and (queue_progress.job_type is null or l.job_type = queue_progress.job_type)
     );
     if quick then
+        v_horizon_at := coalesce(pgbaton._add_interval(pgbaton._now(), horizon), 'infinity');
         return query
         select
             (select q.name from pgbaton.queue as q where q.id = f.queue_id), f.status, null::text, f.hi - f.lo + 1,
@@ -66,7 +69,7 @@ begin
                     limit 1
                 )
             ) as s
-            cross join lateral pgbaton._span_status(pgbaton._live_span(s.lo), 'infinity', 'infinity') as t
+            cross join lateral pgbaton._span_status(pgbaton._live_span(s.lo), 'infinity', v_horizon_at) as t
             where t.status = 'ready'
             limit 1
         ) as f;

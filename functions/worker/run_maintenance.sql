@@ -55,7 +55,7 @@ begin
         'retention', 'orphans', 'jobs of old days', 'samples',
         'log of blocked keys', 'ends of blocks', 'blocks of long ago', 'dedup ids', 'rows staged by Spark',
         'runs of Spark', 'sleepers', 'sleepers that are gone', 'workers', 'lease losses', 'lost events', 'keys',
-        'rates of keys', 'starts of keys', 'suspect jobs', 'sweep', 'clock',
+        'rates of keys', 'starts of keys', 'tenants', 'lost turns', 'suspect jobs', 'sweep', 'clock',
         -- Both may wait for locks: jobs before keys, the order of retry_job.
         'dead letters', 'schedules',
         -- After the tasks that wait for producers, because producers may wait for this one.

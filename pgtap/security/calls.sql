@@ -8,6 +8,7 @@ select e.value ->> 'role' as who, e.key as name from jsonb_each(:'public_api') a
 -- Something for each call to work on.
 select pgbaton.create_queue('q', max_attempts => 3, lease => '1 hour', retry_backoff => false);
 select pgbaton.create_queue('empty');
+select pgbaton.create_queue('shared'), pgbaton.set_tenant_mode('shared');
 select pgbaton.create_fifo_queue('f', max_attempts => 1, lease => '1 hour');
 create temporary table id as
 select name, pgbaton.enqueue_job('q', to_jsonb(name), tags => array[name], dedup_id => name) as id
@@ -35,7 +36,7 @@ insert into sample values
 ('', 'job_ids', '{<active>}'), ('', 'lease_token', '<token>'), ('', 'worker_id', 'w'),
 ('', 'payload', '{}'), ('', 'payloads', '{1,2}'), ('', 'jobs', '[{}]'), ('', 'topic', 'news'), ('', 'topic_pattern', 'news.#'),
 ('', 'dedup_id', 'active'), ('', 'error_message', 'no'), ('', 'error_messages', '{no}'), ('', 'was_executing', 'true'),
-('', 'enabled', 'true'), ('', 'role', 'pgbaton_worker'), ('', 'action', 'work'),
+('', 'enabled', 'true'), ('', 'tenant', 'acme'), ('', 'duration', '1 minute'), ('', 'role', 'pgbaton_worker'), ('', 'action', 'work'),
 ('', 'filter', '{"queue": "q"}'), ('', 'name', 's'),
 ('', 'cron', '0 1 * * *'), ('', 'ttl', '1 day'), ('', 'key', '{k}'), ('', 'prefix', '{}'), ('', 'after', '{}'), ('', 'until', '{}'),
 ('', 'run_id', 'run'), ('', 'parts', '1'), ('', 'part', '0'), ('', 'chunk_no', '1'), ('', 'attempt', '5a0f2c1e-0000-4000-8000-000000000001'),

@@ -18,7 +18,8 @@ create table pgbaton.queue (
     is_paused boolean not null default false,
     created_at timestamptz not null,
     is_limited boolean not null default false,
-    is_reordered boolean not null default false
+    is_reordered boolean not null default false,
+    has_tenants boolean not null default false
 );
 comment on table pgbaton.queue is 'Queues and their default settings. The table is small, and every call reads it.';
 comment on column pgbaton.queue.id is 'Queue id. Below 2^23, so that id * 256 + part fits in an advisory lock key.';
@@ -38,10 +39,11 @@ comment on column pgbaton.queue.max_lanes is 'Maximum number of distinct combina
 comment on column pgbaton.queue.description is 'Free text for operators.';
 comment on column pgbaton.queue.is_paused is 'A paused queue accepts jobs, but none can be claimed.';
 comment on column pgbaton.queue.created_at is 'When the queue was created.';
-comment on column pgbaton.queue.is_limited is 'Whether it has rows in queue_limit.';
+comment on column pgbaton.queue.is_limited is 'Whether it has rows in queue_limit or tenant_limit.';
 comment on column pgbaton.queue.is_reordered is
 'Whether an earlier setting, or the removal of a leftover, let jobs overtake others of their key. If so, a waiting job
 may have a lower key_position than the holder.';
+comment on column pgbaton.queue.has_tenants is 'Whether a tag "tenant:NAME" gives a new job its tenant.';
 
 create table pgbaton.lane (
     id integer generated always as identity primary key,
@@ -49,23 +51,30 @@ create table pgbaton.lane (
     priority integer not null,
     job_type text not null,
     tags text[] not null,
-    has_watermark boolean not null default false
+    has_watermark boolean not null default false,
+    tenant text collate "C" not null default '',
+    ring_id integer
 );
 comment on table pgbaton.lane is
 'One row for each combination of queue, priority, job type and tags in use. A worker''s filter selects lanes, and a
 claim takes jobs from them. A row is updated once, when it gets its first watermark, and deleted when it has no jobs
 left. The combination is not unique: transactions that use it first and concurrently each create a lane, so that they
 need not wait. Later enqueues use the lowest id. Duplicates are harmless, since claims order by priority and position.';
-comment on column pgbaton.lane.id is 'Lane id.';
+comment on column pgbaton.lane.id is
+'Lane id. Negative for the lanes of tenants and for their rings, so that other queues skip both without a lookup.';
 comment on column pgbaton.lane.queue_id is 'Its queue.';
 comment on column pgbaton.lane.priority is 'Higher priorities are claimed first.';
 comment on column pgbaton.lane.job_type is 'Kind of work, chosen by the user.';
 comment on column pgbaton.lane.tags is 'Routing labels, sorted and distinct.';
 comment on column pgbaton.lane.has_watermark is
 'Whether the lane has a watermark. Saves a lookup: a claim reads many lanes, and most never need one.';
+comment on column pgbaton.lane.tenant is 'The tenant of its jobs; empty for none, and for a ring.';
+comment on column pgbaton.lane.ring_id is
+'For a tenant''s lane: the ring in which it takes turns. A ring is a lane without jobs, whose labels are those of its
+members without the tenant''s tag. Claims find only rings, so their cost does not depend on the number of tenants.';
 
 -- Enqueue: the first lane with a given priority, job type and tags.
-create index lane_labels_idx on pgbaton.lane (queue_id, priority, job_type, tags, id);
+create index lane_labels_idx on pgbaton.lane (queue_id, tenant, priority, job_type, tags, id);
 
 create table pgbaton.setting (
     queue_id integer not null,

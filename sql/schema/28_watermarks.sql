@@ -11,6 +11,7 @@ comment on table pgbaton.watermark is
 'Bounds at which scans start, so that they skip the dead index entries that an old snapshot keeps. New values are
 inserted and the highest counts, because a frequently updated row would pile up dead versions itself. The kinds:
 lane: the lane has no claimable span below value.
+turn: the ring has no turn below value.
 horizon, release_horizon: all positions, or ids of baton_release, up to value were allocated by transactions older than
 below_xid.
 released: where scans of baton_release start.

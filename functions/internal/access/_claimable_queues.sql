@@ -1,6 +1,6 @@
 -- Resolves the queue names of a claim (null means all allowed queues), leaving out paused queues.
--- ids: null if there are none. plain_ids: the standard queues, sorted. limited_ids: those with limits. lease: their
--- common lease, or null if they differ.
+-- ids: null if there are none. plain_ids: the standard queues, sorted. limited_ids: those with limits or a timed
+-- pause. lease: their common lease, or null if they differ.
 -- Raises PB001, PB009, 22023 (empty list or null element), 2202E (several dimensions), or 40001 if a queue has changed
 -- since the snapshot.
 create or replace function pgbaton._claimable_queues(
@@ -25,6 +25,9 @@ begin
         into ids, plain_ids, limited_ids, lease
         from pgbaton.queue as q
         where not q.is_paused and (v_allowed is null or q.id = any (v_allowed));
+        if pgbaton._has_holds() then
+            limited_ids := limited_ids || pgbaton._paused_queues(ids);
+        end if;
         return;
     end if;
     if array_ndims(queues) is distinct from 1 or array_position(queues, null) is not null then
@@ -42,6 +45,9 @@ begin
     into ids, plain_ids, limited_ids, lease, v_found
     from pgbaton.queue as q
     where q.name = any (queues);
+    if pgbaton._has_holds() then
+        limited_ids := limited_ids || pgbaton._paused_queues(ids);
+    end if;
     if v_found < cardinality(queues) then
         -- A name is unknown or repeated.
         perform pgbaton._require_queue(u.name) from unnest(queues) as u (name);

@@ -19,6 +19,11 @@ begin
         ('pgbaton.cohort_seq', (select max(s.cohort) from pgbaton.suspect_job as s)),
         ('pgbaton.edge_seq', (
             select 1 where exists (select from pgbaton.job_wait) or exists (select from pgbaton.queue_limit)
+                or exists (select from pgbaton.tenant_limit)
+        )),
+        ('pgbaton.hold_seq', (
+            select 1 where exists (select from pgbaton.timed_pause) or exists (select from pgbaton.tenant_limit)
+                or exists (select from pgbaton.deferred_turn)
         ))
     ) as n (name, needed)
     where case when n.needed is not null then n.needed > pgbaton._sequence_value(n.name::regclass) end;

@@ -1,4 +1,5 @@
 -- The lanes of these queues that match a filter, or null if one of them has a claimable job, locked or not.
+-- Also null if a queue has a ring, since the jobs of tenants start only in turns.
 -- It costs half as much as _has_work, because it ignores cohorts and the order of lanes.
 create or replace function pgbaton._empty_lanes(
     queue_ids integer[], job_types text[], types_by_queue jsonb, tags text[]
@@ -18,10 +19,12 @@ begin
         ) as has_work
         from pgbaton.lane as l
         left join lateral pgbaton._newest_watermark('lane', l.id) as w on true
-        where l.queue_id = any (queue_ids)
-            and pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _empty_lanes.tags)
+        where l.queue_id = any (queue_ids) and l.tenant = '' and (
+            l.id < 0
+            or pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _empty_lanes.tags)
+        )
     loop
-        if v_lane.has_work then
+        if v_lane.has_work or v_lane.id < 0 then
             return null;
         end if;
         v_lane_ids := v_lane_ids || v_lane.id;

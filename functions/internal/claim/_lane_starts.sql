@@ -1,5 +1,5 @@
 -- The lanes of these queues that match a filter, each with the position where its scan starts: its watermark, or a
--- lower rewind. Reads no spans, so heads stays null.
+-- lower rewind. Reads no spans, so heads stays null. The lanes of tenants are represented by their rings.
 -- plain_ids: the standard queues among queue_ids, sorted. unsettled_from: the result of _event_floor.
 create or replace function pgbaton._lane_starts(
     queue_ids integer[], plain_ids integer[], job_types text[], tags text[], unsettled_from bigint,
@@ -9,6 +9,9 @@ returns pgbaton.lanes
 language plpgsql volatile
 as $$
 declare
+    v_ring_tags constant text[] := case
+        when tags = '{}' then tags else array_remove(tags, 'tenant:' || pgbaton._tenant_of(tags))
+    end;
     v_lanes pgbaton.lanes;
 begin
     select
@@ -24,8 +27,10 @@ begin
                 else 0
             end as watermark
         from pgbaton.lane as l
-        where l.queue_id = any (queue_ids)
-            and pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _lane_starts.tags)
+        where l.queue_id = any (queue_ids) and l.tenant = '' and pgbaton._lane_matches(
+            l.queue_id, l.job_type, l.tags, job_types, types_by_queue,
+            case when l.id < 0 then v_ring_tags else _lane_starts.tags end
+        )
         offset 0
     ) as f;
     if unsettled_from is null then  -- there are no rewinds to read

@@ -1,9 +1,9 @@
--- Leases the jobs of standard queues that _pick_jobs returned as his, lone_his and cut, and returns the rows that it
--- inserted into leased_span. Consecutive jobs of lone_his are merged into one span if they have the same lane and day,
--- so that individually enqueued jobs are cheap to complete. A null lease means that of each job's queue.
+-- Leases the jobs of standard queues that _pick_jobs returned as his, lone_his, cut and cuts, and returns the rows that
+-- it inserted into leased_span. Consecutive jobs of lone_his are merged into one span if they have the same lane and
+-- day, so that individually enqueued jobs are cheap to complete. A null lease means that of each job's queue.
 create or replace function pgbaton._lease_spans(
     his bigint[], lone_his bigint[], cut pgbaton.span, worker_id text, lease_token bigint, at timestamptz,
-    lease interval
+    lease interval, cuts pgbaton.span[] default null
 )
 returns pgbaton.span[]
 language plpgsql volatile
@@ -46,7 +46,7 @@ begin
         with taken as (delete from pgbaton.ready_span as s where s.hi = any (his) returning s.*)
         select array_agg(t::pgbaton.span) into v_spans from taken as t;
     end if;
-    foreach v_span in array case when cut.lo is null then v_spans else v_spans || cut end loop
+    foreach v_span in array case when cut.lo is null then v_spans else v_spans || cut end || cuts loop
         if lease is null then
             select q.lease into v_lease from pgbaton.queue as q where q.id = v_span.queue_id;
         end if;

@@ -3,7 +3,7 @@
 -- If exactly one lane matches and its first unlocked span has batch_size jobs, it removes them from ready_span and
 -- returns them as cut, with the priority, job type and tags of the lane. The caller must lease them.
 -- If that span is too small or may be isolated, or there is none, it returns the lane in lanes, with the span's
--- position as its head. If several lanes match, or none, it returns nulls.
+-- position as its head. If several lanes match, or none, or a ring, it returns nulls.
 create or replace function pgbaton._pick_from_one_lane(
     queue_id integer, job_types text[], tags text[], batch_size integer,
     out cut pgbaton.span, out priority integer, out job_type text, out lane_tags text[], out lanes pgbaton.lanes
@@ -14,9 +14,9 @@ declare
     v_step constant bigint := 1024 * least(batch_size, 16);  -- the same as in _pick_spans
     v_lane_ids constant integer[] := array(
         select l.id from pgbaton.lane as l
-        where l.queue_id = _pick_from_one_lane.queue_id
+        where l.queue_id = _pick_from_one_lane.queue_id and l.tenant = ''
             and (job_types is null or l.job_type = any (job_types))
-            and l.tags @> _pick_from_one_lane.tags
+            and (l.tags @> _pick_from_one_lane.tags or l.id < 0)
         limit 2
     );
     v_has_watermark boolean;
@@ -27,7 +27,7 @@ declare
     v_position bigint;
     v_may_be_isolated boolean;
 begin
-    if cardinality(v_lane_ids) <> 1 then
+    if cardinality(v_lane_ids) <> 1 or v_lane_ids[1] < 0 then
         return;
     end if;
     select l.priority, l.job_type, l.tags, l.has_watermark into priority, job_type, lane_tags, v_has_watermark

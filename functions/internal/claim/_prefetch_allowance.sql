@@ -12,11 +12,12 @@ declare
     v_queues constant record := pgbaton._queues_to_claim(queues);
     v_enough constant integer := batch_size + 3 * wanted;
     v_lanes pgbaton.lanes;
+    v_turns bigint := 0;
 begin
     jobs := 0;
     select array_agg(q.id) into queue_ids
     from pgbaton.queue as q
-    where q.id = any (v_queues.ids)
+    where q.id = any (v_queues.ids) and array_position(v_queues.limited_ids, q.id) is null
         and (q.policy in ('standard', 'fifo') and not q.is_limited and (q.max_attempts < 3) is not true) is true;
     if queue_ids is null then
         return;
@@ -24,7 +25,14 @@ begin
     v_lanes := pgbaton._lane_starts(
         queue_ids, v_queues.plain_ids, job_types, tags, pgbaton._event_floor(), types_by_queue
     );
-    select least(wanted, (coalesce(sum(c.size), 0) - batch_size) / 3) into jobs
+    if 0 > any (v_lanes.lane_ids) then
+        -- An estimate: the jobs of the first eight turns of a ring, and one for each further turn.
+        select count(*) into v_turns from unnest(v_lanes.lane_ids) as r (id)
+        cross join lateral (select from pgbaton._ring_turns(r.id, tags) offset 8 limit v_enough) as t
+        where r.id < 0;
+        v_lanes := pgbaton._open_lanes(v_lanes, tags, 8);
+    end if;
+    select least(wanted, (coalesce(sum(c.size), 0) + v_turns - batch_size) / 3) into jobs
     from (
         select (s.hi - s.lo + 1)::integer as size
         from unnest(v_lanes.lane_ids, v_lanes.starts) as l (id, start)

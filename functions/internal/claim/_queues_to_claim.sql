@@ -26,6 +26,8 @@ begin
         plain_ids := case when v_queue.policy = 'standard' then ids end;
         if v_queue.is_limited then
             limited_ids := ids;
+        elsif pgbaton._has_holds() then
+            limited_ids := pgbaton._paused_queues(ids);
         end if;
         lease := v_queue.lease;
         max_attempts := v_queue.max_attempts;

@@ -7,10 +7,19 @@ create or replace function pgbaton._wake_limited_queue(
 returns void
 language plpgsql volatile
 as $$
+declare
+    v_lanes pgbaton.lanes;
 begin
     if at is null and (pgbaton._queues_with_capacity(array[queue_id], array[queue_id])).open_ids = '{}' then
         return;
     end if;
-    perform pgbaton._wake_lanes((pgbaton._queue_lane_heads(queue_id, policy, 100)).lane_ids, at, max_sleepers, jobs);
+    v_lanes := pgbaton._lane_starts(
+        array[queue_id], case policy when 'standard' then array[queue_id] end, null, '{}', pgbaton._event_floor()
+    );
+    if 0 > any (v_lanes.lane_ids) then
+        -- Held tenants too: the woken worker learns when their rate or pause ends.
+        v_lanes := pgbaton._open_lanes(v_lanes, '{}', 100, with_held => true);
+    end if;
+    perform pgbaton._wake_lanes((pgbaton._lane_heads(v_lanes, 100)).lane_ids, at, max_sleepers, jobs);
 end;
 $$;

@@ -12,8 +12,10 @@ as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_sleepers_from constant bigint := pgbaton._sleeper_floor();
+    v_tenant constant text := case when tags = '{}' then 'default' else pgbaton._tenant_of(tags) end;
     v_target record;
     v_has_sleepers boolean;
+    v_is_ready boolean;
     v_job_id bigint;
     v_has_baton_lock boolean;
     v_position bigint;
@@ -24,15 +26,20 @@ begin
     then
         return null;
     end if;
-    select q.id as queue_id, l.id as lane_id, q.policy into v_target
+    select q.id as queue_id, q.policy, (
+        -- A subquery, because a join planned for few lanes would read those of all tenants.
+        select l.id from pgbaton.lane as l
+        where l.queue_id = q.id and l.tenant = case when q.has_tenants then v_tenant else '' end
+            and l.priority = _add_job_fast.priority and l.job_type = _add_job_fast.job_type
+            and l.tags = _add_job_fast.tags and (l.id > 0 or l.ring_id is not null)
+        limit 1  -- the first lane with these labels, in the order of lane_labels_idx
+    ) as lane_id
+    into v_target
     from pgbaton.queue as q
-    inner join pgbaton.lane as l on l.queue_id = q.id
-    where q.name = _add_job_fast.queue and l.priority = _add_job_fast.priority
-        and l.job_type = _add_job_fast.job_type and l.tags = _add_job_fast.tags
+    where q.name = _add_job_fast.queue
         and (q.policy = 'standard' or q.policy = 'fifo' and key is not null and not q.is_limited)
-        and not exists (select from pgbaton.queue_grant)
-    limit 1;  -- the first lane with these labels, in the order of lane_labels_idx
-    if not found then
+        and not exists (select from pgbaton.queue_grant);
+    if v_target.lane_id is null then
         return null;
     end if;
     v_job_id := pgbaton._next_job_id();
@@ -83,8 +90,11 @@ begin
             ) as is_free
             offset 0
         ) as k
-        returning n.ready and exists (select from pgbaton.sleeper as s where s.id >= v_sleepers_from)
-        into v_has_sleepers;
+        returning n.ready, n.ready and exists (select from pgbaton.sleeper as s where s.id >= v_sleepers_from)
+        into v_is_ready, v_has_sleepers;
+    end if;
+    if v_target.lane_id < 0 and v_is_ready is not false then
+        perform pgbaton._add_turns(array[v_target.lane_id]);
     end if;
     if v_has_sleepers then
         perform pgbaton._wake_lanes(array[v_target.lane_id]);

@@ -109,6 +109,9 @@ begin
                 unnest(singleton_keys) as singleton_key, unnest(v_is_head) as is_head
         ) as s
     ) as i;
+    if lane_id < 0 or 0 > any (lane_ids) then
+        perform pgbaton._add_turns(lane_ids || lane_id);
+    end if;
     if exists (select from pgbaton.sleeper as s where s.id >= v_sleepers_from) then
         perform pgbaton._wake_lanes(
             coalesce(lane_ids, '{}') || lane_id, jobs => cardinality(array_remove(v_firsts, null))

@@ -46,6 +46,9 @@ begin
         ) as s
         where not coalesce(s.run_at <= v_now, v_is_due);
     end if;
+    if lane_id < 0 or 0 > any (lane_ids) then
+        perform pgbaton._add_turns(lane_ids || lane_id);
+    end if;
     if exists (select from pgbaton.sleeper as s where s.id >= v_sleepers_from) then
         perform pgbaton._wake_lanes(
             coalesce(lane_ids, '{}') || lane_id, case when run_ats is null and not v_is_due then run_at end,

@@ -99,8 +99,13 @@ begin
     return next;
 
     select w.recorded_at as noticed_at, pgbaton._from_micros(w.value) as shown into v_clock
-    from pgbaton.watermark as w
-    where w.kind not in ('lane', 'horizon') and (
+    from (
+        -- Two ranges of the index, because each tenant may have a watermark of kind lane.
+        select n.* from pgbaton.watermark as n where n.kind < 'lane'
+        union all
+        select n.* from pgbaton.watermark as n where n.kind > 'lane'
+    ) as w
+    where w.kind not in ('turn', 'horizon') and (
         w.recorded_at > at + interval '1 minute'
         or w.kind = 'clock' and w.recorded_at > at - interval '1 day'
     )

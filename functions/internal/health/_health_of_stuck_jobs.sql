@@ -4,6 +4,7 @@ returns table (check_name text, is_warn boolean, is_bad boolean, detail text)
 language plpgsql volatile
 as $$
 declare
+    v_now constant timestamptz := pgbaton._now();
     v_stuck record;
 begin
     select
@@ -61,6 +62,15 @@ begin
     ) end into detail
     from pgbaton.queue as q
     where q.id = any (v_stuck.paused_queues || v_stuck.paused_keys);
+    -- These end by themselves, so they are no reason to warn.
+    select concat_ws(' ', detail, 'Timed pauses of the queue or of tenants: ' || pgbaton._first_five(
+        array_agg(format('"%s"', q.name) order by q.name)
+    ) || '. pgbaton.get_tenant_mode() and list_tenants() show them.')
+    into detail
+    from pgbaton.queue as q
+    where q.id = any (array(
+        select p.queue_id from pgbaton.timed_pause as p where p.ends_at > v_now and p.paused_at < p.ends_at limit 1000
+    )) and (queue_ids is null or q.id = any (queue_ids));
     return next;
 end;
 $$;

@@ -19,6 +19,10 @@ begin
             select from pgbaton.rewind as r
             where r.lane_id = v_span.lane_id and r.id >= event_floor and r.position <= v_span.position
         );
+        if v_cause is null and v_span.lane_id < 0 then
+            select 'its tenant has no turn' into v_cause from pgbaton.lane as l
+            where l.id = v_span.lane_id and pgbaton._lacks_turn(l, event_floor, v_now);
+        end if;
     elsif v_span.lease_until < least(v_now, v_bounds.leases_from) then
         v_cause := 'its lease expired behind the watermark of leases';
     elsif v_span.state = 'waiting' then

@@ -1,5 +1,6 @@
 -- Extends newly leased FIFO jobs on their first attempt to key batches, and returns the reserved spans. Every job
--- counts against the rates of its queue and key; a batch takes one slot of max_running.
+-- counts against the rates of its queue and key; a batch takes one slot of max_running. It stays within a tenant,
+-- and there is none if tenants have rates.
 create or replace function pgbaton._reserve_key_batches(
     spans pgbaton.span[], job_types text[], types_by_queue jsonb, tags text[], per_key integer
 )
@@ -15,7 +16,9 @@ declare
     v_reserved pgbaton.span[];
 begin
     for v_group in
-        select h.queue_id, array_agg(h::pgbaton.span) as holders
+        select h.queue_id, case
+            when h.lane_id > 0 then '' else (select l.tenant from pgbaton.lane as l where l.id = h.lane_id)
+        end as tenant, array_agg(h::pgbaton.span) as holders
         from unnest(spans) as h
         where h.held_key is not null and h.policy is null and h.attempt = 1 and exists (
             select from only pgbaton.span as s
@@ -23,9 +26,10 @@ begin
                 and s.key_position > h.key_position
             offset 0
         )
-        group by h.queue_id
+        group by 1, 2
     loop
         select q.* into v_queue from pgbaton.queue as q where q.id = v_group.queue_id;
+        continue when v_group.tenant <> '' and v_queue.is_limited and pgbaton._has_tenant_rate(v_queue.id);
         v_total := least(cardinality(v_group.holders)::bigint * per_key, 100000);
         if v_queue.is_limited then
             select a.permits, a.admitted into v_permits, v_total
@@ -34,7 +38,7 @@ begin
         end if;
         v_new := pgbaton._reserve_jobs(v_queue, v_group.holders, array(
             select l.id from pgbaton.lane as l
-            where l.queue_id = v_queue.id and pgbaton._lane_matches(
+            where l.queue_id = v_queue.id and l.tenant = v_group.tenant and pgbaton._lane_matches(
                 l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _reserve_key_batches.tags
             )
         ), per_key, v_total);

@@ -35,7 +35,7 @@ begin
     )
     select array_agg(r.lane_id) into v_lane_ids from resumed as r;
     if v_lane_ids is not null then
-        perform pgbaton._wake_lanes(v_lane_ids);
+        perform pgbaton._add_turns(v_lane_ids), pgbaton._wake_lanes(v_lane_ids);
     end if;
     return query
     select 0::bigint, s.queue_id, s.singleton_key, null::bigint, null::xid8[] from only pgbaton.span as s

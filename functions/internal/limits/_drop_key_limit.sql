@@ -16,7 +16,7 @@ begin
     end if;
     delete from pgbaton.queue_limit as l where l.queue_id = _drop_key_limit.queue.id and l.kind = 'key';
     update pgbaton.queue as q
-    set is_limited = exists (select from pgbaton.queue_limit as l where l.queue_id = q.id)
+    set is_limited = pgbaton._has_limits(q.id)
     where q.id = _drop_key_limit.queue.id;
 end;
 $$;

@@ -1,5 +1,6 @@
 -- open_ids: queue_ids without the queues of limited_ids whose limits allow no start now. free: the first free permits
 -- of each of their limits, no more than most for each. Locks nothing, so _acquire_permits has the last word.
+-- A timed pause of the queue allows no start either.
 create or replace function pgbaton._queues_with_capacity(
     queue_ids integer[], limited_ids integer[], most bigint default 1, out open_ids integer[],
     out free pgbaton.permit[]
@@ -10,8 +11,14 @@ declare
     v_limit pgbaton.queue_limit;
     v_free pgbaton.permit[];
     v_is_open boolean;
+    v_id integer;
 begin
     open_ids := queue_ids;
+    if pgbaton._has_holds() then
+        foreach v_id in array coalesce(pgbaton._paused_queues(limited_ids), '{}') loop
+            open_ids := array_remove(open_ids, v_id);
+        end loop;
+    end if;
     for v_limit in
         select l.* from pgbaton.queue_limit as l
         where l.queue_id = any (limited_ids) and l.kind in ('running', 'rate', 'burst')

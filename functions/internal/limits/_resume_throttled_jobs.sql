@@ -11,6 +11,7 @@ as $$
 declare
     v_los bigint[];
     v_count bigint;
+    v_lane_ids integer[];
 begin
     v_los := array(
         select s.lo from (
@@ -37,9 +38,12 @@ begin
                 where k.queue_id = s.queue_id and k.singleton_key = s.held_key and k.put_off_until = s.run_at
                 offset 0
             )
-        returning s.lo
+        returning s.lane_id
     )
-    select count(*) into v_count from freed as f;
+    select count(*), array_agg(f.lane_id) into v_count, v_lane_ids from freed as f;
+    if 0 > any (v_lane_ids) then
+        perform pgbaton._add_turns(v_lane_ids);
+    end if;
     return v_count;
 end;
 $$;

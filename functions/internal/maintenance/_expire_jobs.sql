@@ -28,11 +28,21 @@ begin
             select array_agg(h.lo::text order by h.finished_at, h.lo) as los, max(h.finished_at) as last_at
             into v_batch
             from (
-                select n.lo, n.finished_at from pgbaton.job_history_default as n
-                where n.lane_id = v_lane.lane_id and n.finished_at < v_lane.before
-                    and (n.finished_at, n.lo) > (v_after_at, v_after_lo)
-                order by n.lane_id, n.finished_at, n.lo
-                limit v_size
+                (
+                    select n.lo, n.finished_at from pgbaton.job_history_default as n
+                    where v_lane.lane_id > 0 and n.lane_id = v_lane.lane_id
+                        and n.finished_at < v_lane.before and (n.finished_at, n.lo) > (v_after_at, v_after_lo)
+                    order by n.lane_id, n.finished_at, n.lo
+                    limit v_size
+                )
+                union all
+                (
+                    select n.lo, n.finished_at from pgbaton.job_history_default as n
+                    where v_lane.lane_id < 0 and n.queue_id = -v_lane.lane_id and (n.lane_id < 0) is true
+                        and n.finished_at < v_lane.before and (n.finished_at, n.lo) > (v_after_at, v_after_lo)
+                    order by n.queue_id, n.finished_at, n.lo
+                    limit v_size
+                )
             ) as h;
             exit when v_batch.los is null;
             v_result := pgbaton._run_rows('finished jobs', at, v_batch.los, v_skipped);

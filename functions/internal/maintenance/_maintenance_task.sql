@@ -39,6 +39,9 @@ begin
                     limit max_spans
                 ));
             end if;
+            if pgbaton._has_holds() and subject is null then
+                perform pgbaton._make_turns_due(since, at, max_spans);
+            end if;
             return jsonb_build_object('made_due', pgbaton._make_due(since, at, max_spans, subject::bigint));
         when 'ended leases' then
             if is_finder then
@@ -68,11 +71,13 @@ begin
         when 'late events' then perform pgbaton._renumber_events(subject::xid8);
         when 'rewinds' then perform pgbaton._renumber_rewinds(subject::xid8);
         when 'lanes' then return jsonb_build_object('lanes_rewound', pgbaton._recheck_watermarks(subject::xid8));
+        when 'late turns' then perform pgbaton._recheck_turns(subject::xid8);
         when 'watermarks' then perform pgbaton._drop_watermarks(at, pg_snapshot_xmin(pg_current_snapshot()));
         when 'lost events' then
             perform pgbaton._restore_deferred_events();
             perform pgbaton._restore_holder_events(pgbaton._row_limit_in_time(2000));
             perform pgbaton._restore_parent_events(pgbaton._row_limit_in_time(2000));
+        when 'lost turns' then perform pgbaton._restore_turns(pgbaton._row_limit_in_time(2000));
         -- Schedules, and repair after a clock change:
         when 'schedules' then return pgbaton._run_schedules(at);
         when 'schedule' then return jsonb_build_object('scheduled', pgbaton._run_schedule(subject, at));
@@ -88,6 +93,7 @@ begin
         when 'orphans' then return pgbaton._delete_orphans(at);
         when 'sleepers' then perform pgbaton._compact_sleepers();
         when 'suspect jobs' then perform pgbaton._delete_lease_failures(at);
+        when 'tenants' then perform pgbaton._expire_tenant_rows(at);
         when 'inbox' then perform pgbaton._empty_inbox();
         -- The runner's own bookkeeping:
         when 'sequences' then return jsonb_build_object('behind', exists (select from pgbaton._sequences_behind()));

@@ -11,7 +11,11 @@ declare
 begin
     insert into pgbaton.rewind (lane_id, position)
     select l.id, f.position
-    from pgbaton.lane as l
+    from (
+        select n.id from pgbaton.lane as n where n.id > 0 and n.has_watermark
+        union all
+        select n.id from pgbaton._tenant_watermarks('lane', proven) as n
+    ) as l
     cross join lateral (
         select w.value as up_to, w.below_xid from pgbaton._newest_watermark('lane', l.id) as w
     ) as d
@@ -23,7 +27,7 @@ begin
         order by s.lane_id, s.position
         limit 1
     ) as f
-    where l.has_watermark and d.below_xid >= _recheck_watermarks.proven and not exists (
+    where d.below_xid >= _recheck_watermarks.proven and not exists (
         select from pgbaton.rewind as r
         where r.lane_id = l.id and r.id >= v_event_watermark and r.position <= f.position
     );

@@ -44,6 +44,8 @@ begin
     v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
     v_result := v_result || pgbaton._try_step('lanes', v_now, v_proven::text);
     v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
+    v_result := v_result || pgbaton._try_step('late turns', v_now, v_proven::text);
+    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
     if is_full then
         v_result := v_result || pgbaton._try_step('watermarks', v_now);
         v_failed := v_failed || coalesce(v_result -> 'failed', '{}');

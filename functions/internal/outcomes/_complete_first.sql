@@ -54,6 +54,9 @@ begin
             if v_span.slot < -100 then
                 perform pgbaton._release_key_slots(array[v_span]);
             end if;
+            if v_span.lane_id < 0 then
+                perform pgbaton._free_tenant_slots(array[v_span.lane_id]);
+            end if;
             if wakes then
                 perform pgbaton._wake_limited(array[v_span.queue_id], 1);
             end if;

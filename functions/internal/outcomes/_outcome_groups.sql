@@ -11,7 +11,7 @@ begin
     perform pgbaton._check_objects(
         'outcomes', outcomes, array[
             'job_id', 'lease_token', 'outcome', 'result', 'error_message', 'error_stack', 'retryable', 'run_in',
-            'rest_started', 'retry_group', 'isolate'
+            'rest_started', 'retry_group', 'isolate', 'pause'
         ]
     );
     return query

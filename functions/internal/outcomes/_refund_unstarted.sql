@@ -5,6 +5,9 @@ returns void
 language plpgsql volatile
 as $$
 begin
+    if are_unstarted and pgbaton._has_holds() then
+        perform pgbaton._refund_tenant_starts(spans);
+    end if;
     perform pgbaton._refund_starts(s.queue_id, s.singleton_key, s.lease_token, s.claimed_at, n.jobs::integer)
     from unnest(spans) as s
     cross join lateral (

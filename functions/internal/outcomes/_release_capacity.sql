@@ -7,6 +7,10 @@ language plpgsql volatile
 as $$
 begin
     perform pgbaton._release_key_slots(spans);
+    if pgbaton._has_holds() then
+        perform pgbaton._free_tenant_slots(array_agg(s.lane_id)) from unnest(spans) as s where s.lane_id < 0
+        having count(*) > 0;
+    end if;
     if wakes then
         perform pgbaton._wake_limited(
             array(select s.queue_id from unnest(spans) as s),

@@ -51,5 +51,8 @@ begin
     if v_has_retries and outcomes @? '$[*].retry_group' then
         perform pgbaton._group_retries(outcomes, verdicts, states);
     end if;
+    if outcomes @? '$[*].pause' then
+        perform pgbaton._apply_pauses(outcomes, verdicts);
+    end if;
 end;
 $$;

@@ -21,17 +21,23 @@ declare
     v_new pgbaton.span[];
     v_spans pgbaton.span[];
     v_full_los bigint[];
+    v_passed integer[];  -- not null in the further rounds of _pick_round
 begin
     loop
-        if v_runs_maintenance then
+        if v_runs_maintenance and v_passed is null then
             perform pgbaton._claim_maintenance(pgbaton._now());
-        elsif pgbaton._event_floor() is not null then
+        elsif v_passed is null and pgbaton._event_floor() is not null then
             perform pgbaton._process_events();
         end if;
         v_picked := pgbaton._pick_jobs(
-            worker_id, queue_ids, plain_ids, limited_ids, job_types, types_by_queue, tags, batch_size
+            worker_id, queue_ids, plain_ids, limited_ids, job_types, types_by_queue, tags, batch_size, v_passed
         );
         if coalesce(v_picked.jobs, 0) = 0 then
+            if v_picked.turns is not null then
+                perform pgbaton._end_turns(v_picked.turns);
+            end if;
+            v_passed := v_picked.passed;
+            continue when v_passed is not null;
             -- Try once more. If maintenance was skipped, a job may have become due; if it ran, it may have left events
             -- that release a key.
             exit when v_is_retry or v_picked.jobs is null or v_runs_maintenance and pgbaton._event_floor() is null;
@@ -43,7 +49,8 @@ begin
         v_token := coalesce(v_token, token_base + pgbaton._begin_lease(worker_id, queue_ids, lease));
         v_at := pgbaton._now();  -- after the pick, hence after the previous job of each key finished
         v_new := pgbaton._lease_spans(
-            v_picked.his, v_picked.lone_his, v_picked.cut, worker_id, v_token, v_at, coalesce(lease, queue_lease)
+            v_picked.his, v_picked.lone_his, v_picked.cut, worker_id, v_token, v_at, coalesce(lease, queue_lease),
+            v_picked.cuts
         );
         if cardinality(v_picked.los) > 0 then
             if v_picked.has_twins then
@@ -59,6 +66,23 @@ begin
             perform pgbaton._consume_permits(v_picked.permits, v_new, v_spans, v_token, v_at);
         end if;
         v_spans := v_spans || v_new;
+        if v_picked.turns is not null or v_picked.passed is not null then
+            if pgbaton._count_jobs(v_new) < v_picked.jobs then
+                v_has_repeated := true;
+                perform pgbaton._park_spans(v_picked.los);
+            end if;
+            if v_picked.turns is not null and limited_ids is not null then
+                perform pgbaton._record_tenant_starts(v_picked.turns, v_new);
+            end if;
+            if v_picked.turns is not null then
+                perform pgbaton._end_turns(v_picked.turns);
+            end if;
+            batch_size := batch_size - pgbaton._count_jobs(v_new);
+            v_passed := v_picked.passed;
+            exit when batch_size = 0 or v_passed is null;
+            v_is_retry := true;
+            continue;
+        end if;
         exit when v_picked.los is null or cardinality(v_new) = v_picked.jobs
             or pgbaton._count_jobs(v_new) = v_picked.jobs;
 

@@ -8,13 +8,16 @@ returns interval
 language plpgsql volatile
 as $$
 declare
-    v_lanes constant pgbaton.lanes := pgbaton._lane_starts(
+    v_lanes pgbaton.lanes := pgbaton._lane_starts(
         array[queue.id], case when queue.policy = 'standard' then array[queue.id] end, job_types, tags,
         pgbaton._event_floor()
     );
     v_now timestamptz := pgbaton._now();
     v_list record;
 begin
+    if 0 > any (v_lanes.lane_ids) then
+        v_lanes := pgbaton._open_lanes(v_lanes, tags, min_jobs);
+    end if;
     select
         sum(c.size + f.jobs) as jobs, min(greatest(j.created_at, c.run_at)) as since,
         bool_or(c.attempt > 0 or f.jobs >= jobs_per_key or f.has_other_type) as is_urgent

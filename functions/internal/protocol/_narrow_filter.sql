@@ -25,7 +25,9 @@ begin
             where e.value ?| '{except,max_wait}'
         )) and (queues is null or q.name = any (queues)) and not q.is_paused
     loop
-        v_all_types := array(select distinct l.job_type from pgbaton.lane as l where l.queue_id = v_queue.id);
+        v_all_types := array(
+            select distinct l.job_type from pgbaton.lane as l where l.queue_id = v_queue.id and l.tenant = ''
+        );
         v_open_types := '{}';
         v_takes_new_types := false;
         for v_entry in

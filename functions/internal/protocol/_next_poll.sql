@@ -23,6 +23,11 @@ begin
     -- A lease taken from now on expires no sooner than this, or notifies idle workers.
     wait := least(max_wait, (select min(q.lease) from pgbaton.queue as q where q.id = any (queue_ids)));
     v_next := pgbaton._next_due_time(queue_ids, pgbaton._add_interval(at, wait));
+    if pgbaton._has_holds() then
+        v_next := least(v_next, pgbaton._next_turn_time(
+            queue_ids, v_open_ids, job_types, tags, types_by_queue, at, pgbaton._add_interval(at, wait)
+        ));
+    end if;
     if cardinality(v_open_ids) < cardinality(queue_ids) then
         v_next := least(v_next, (
             select min(pgbaton._next_start(u.id, at)) from unnest(limited_ids) as u (id)

@@ -22,6 +22,11 @@ begin
         select 'lane', l.id, (select pgbaton._sequence_value('pgbaton.position_seq'))
         from pgbaton.lane as l
         where with_lanes and l.id > 0 and l.has_watermark
+        union all
+        select k.kind, l.id, (select pgbaton._sequence_value('pgbaton.position_seq'))
+        from unnest(array['lane', 'turn']) as k (kind)
+        cross join lateral pgbaton._tenant_watermarks(k.kind, '0') as l
+        where with_lanes
     )
     delete from pgbaton.watermark as w
     where w.ctid = any (array(

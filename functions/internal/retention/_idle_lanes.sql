@@ -1,22 +1,39 @@
 -- The lanes of these queues (null: all) that no job, staged row or schedule uses. It reads in one snapshot, so it sees
 -- a job that moves between tables. Of the history it reads only job_history_default, which has the index by lane.
+-- Of the lanes of tenants it checks the page that _queues_to_prune chose.
 create or replace function pgbaton._idle_lanes(queue_ids integer[])
 returns setof pgbaton.lane
 language plpgsql stable
 as $$
 declare
+    v_below constant integer := coalesce((pgbaton._retention_cursor('idle lanes')).value, 0);
     v_idle constant pgbaton.lane[] := array(
         select l::pgbaton.lane
-        from pgbaton.queue as q
-        -- The first lane is kept, so a queue with only one lane is never locked for this.
-        cross join lateral (select n.* from pgbaton.lane as n where n.queue_id = q.id order by n.id offset 1) as l
-        where (queue_ids is null or q.id = any (queue_ids))
+        from (
+            -- The first lane is kept, so a queue with only one lane is never locked for this.
+            select o.* from pgbaton.queue as q
+            cross join lateral (
+                select n.* from pgbaton.lane as n where n.queue_id = q.id and n.tenant = ''
+                order by (n.id < 0) <> q.has_tenants, abs(n.id)
+                offset 1
+            ) as o
+            where queue_ids is null or q.id = any (queue_ids)
+            union all
+            select o.* from (select n.* from pgbaton.lane as n where n.id < v_below order by n.id desc limit 5000) as o
+            where o.tenant <> '' and (queue_ids is null or o.queue_id = any (queue_ids))
+        ) as l
+        where (l.id > 0 or not exists (
+                select from pgbaton.turn as t where t.lane_id = l.id
+                union all
+                select from pgbaton.lane as n where n.ring_id = l.id and (n.ring_id < 0) is true
+            ))
             and not exists (select from pgbaton.job_history_default as h where h.lane_id = l.id offset 0)
             and not exists (select from pgbaton.claimable_span as s where s.lane_id = l.id offset 0)
-            and not exists (select from pgbaton.spark_chunk as c where c.queue_id = q.id)
+            and not exists (select from pgbaton.spark_chunk as c where c.queue_id = l.queue_id)
             and not exists (
                 select from pgbaton.schedule as s
-                where s.queue_id = q.id and s.priority = l.priority and s.job_type = l.job_type and s.tags @> l.tags
+                where s.queue_id = l.queue_id and s.priority = l.priority and s.job_type = l.job_type
+                    and s.tags @> l.tags
             )
     );
     v_live record;
@@ -33,6 +50,6 @@ begin
         limit 250000
     ) as s;
     return query
-    select l.* from unnest(v_idle) as l where v_live.spans < 250000 and l.id <> all (coalesce(v_live.lane_ids, '{}'));
+    select l.* from unnest(v_idle) as l where v_live.spans < 250000 and l.id not in (select unnest(v_live.lane_ids));
 end;
 $$;

@@ -1,6 +1,6 @@
--- Creates a lane and returns its id. Raises 22004, 22023 or PB010.
+-- Creates a lane or a ring and returns its id. Raises 22004, 22023 or PB010.
 create or replace function pgbaton._add_lane(
-    queue pgbaton.queue, priority integer, job_type text, tags text[]
+    queue pgbaton.queue, priority integer, job_type text, tags text[], is_ring boolean default false
 )
 returns integer
 language plpgsql volatile
@@ -17,7 +17,8 @@ begin
     perform pgbaton._check_labels(job_type, tags);
     -- Count distinct labels, because concurrent transactions may have created duplicate lanes.
     if (
-        select count(distinct (l.priority, l.job_type, l.tags)) from pgbaton.lane as l where l.queue_id = queue.id
+        select count(distinct (l.priority, l.job_type, l.tags)) from pgbaton.lane as l
+        where l.queue_id = queue.id and l.tenant = '' and (l.id < 0) = is_ring
     ) >= queue.max_lanes then
         raise exception using
             errcode = 'PB010',
@@ -26,8 +27,8 @@ begin
                 'Put per-job values in the payload, or raise max_lanes.';
     end if;
 
-    insert into pgbaton.lane (queue_id, priority, job_type, tags)
-    values (queue.id, priority, job_type, tags)
+    insert into pgbaton.lane (id, queue_id, priority, job_type, tags) overriding system value
+    values (nextval('pgbaton.lane_id_seq') * case when is_ring then -1 else 1 end, queue.id, priority, job_type, tags)
     returning id into v_lane_id;
     return v_lane_id;
 end;

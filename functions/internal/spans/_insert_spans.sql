@@ -12,6 +12,7 @@ declare
     v_leased pgbaton.span[];
     v_others pgbaton.span[];
     v_los bigint[];
+    v_tenant_lane_ids integer[];
 begin
     if not pgbaton._is_read_committed() then
         -- Raises 40001 if set_fifo_mode has moved a queue's spans to other tables since the snapshot.
@@ -25,8 +26,9 @@ begin
     select
         array_agg(s::pgbaton.span) filter (where h.name = 'ready_span'),
         array_agg(s::pgbaton.span) filter (where h.name = 'leased_span'),
-        array_agg(s::pgbaton.span) filter (where h.name = 'span')
-    into v_ready, v_leased, v_others
+        array_agg(s::pgbaton.span) filter (where h.name = 'span'),
+        array_agg(s.lane_id) filter (where s.lane_id < 0 and s.ready)
+    into v_ready, v_leased, v_others, v_tenant_lane_ids
     from unnest(spans) as s
     cross join lateral (
         select case
@@ -37,6 +39,9 @@ begin
         end as name
         offset 0
     ) as h;
+    if v_tenant_lane_ids is not null then
+        perform pgbaton._add_turns(v_tenant_lane_ids);
+    end if;
     if v_ready is not null then
         insert into pgbaton.ready_span select s.* from unnest(v_ready) as s;
     end if;

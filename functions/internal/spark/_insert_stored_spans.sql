@@ -9,6 +9,11 @@ declare
         coalesce(chunk.tags[1], '{}')::text[]
     );
 begin
+    -- Staging used another lane if tasks created it concurrently, or if set_tenant_mode was called since.
+    if v_lane_id <> (select j.lane_id from pgbaton.job as j where j.id = chunk.los[1]) then
+        update pgbaton.job as j set lane_id = v_lane_id
+        where j.id = any (array(select generate_series(r.lo, r.hi) from unnest(chunk.los, chunk.his) as r (lo, hi)));
+    end if;
     if queue.policy = 'standard' then
         perform pgbaton._insert_plain_spans(queue, v_lane_id, null, chunk.los, chunk.his, chunk.day);
     else

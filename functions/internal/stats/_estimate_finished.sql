@@ -1,6 +1,6 @@
 -- The jobs of these queues that finished from since to just before until, with their total wait and run times. Exact
 -- for a lane with up to max_rows history rows in the period, and otherwise estimated from that many. More than ten busy
--- lanes share ten times max_rows, down to 100 rows each.
+-- lanes share ten times max_rows, down to 100 rows each. The tenants of a queue count as one lane.
 create or replace function pgbaton._estimate_finished(
     queue_ids integer[], since timestamptz, until timestamptz, max_rows integer
 )
@@ -12,12 +12,8 @@ language plpgsql stable
 as $$
 declare
     v_lane_ids constant integer[] := array(
-        select l.id from pgbaton.lane as l
-        where l.queue_id = any (queue_ids) and exists (
-            select from pgbaton.job_history_default as h
-            where h.lane_id = l.id and h.finished_at >= since and h.finished_at < until
-            offset 0
-        )
+        select l.id from pgbaton._history_groups(queue_ids) as l
+        where exists (select from pgbaton._history_of_group(l.id, since, until) offset 0)
     );
     v_max_rows constant integer := greatest(100, 10 * max_rows / greatest(10, cardinality(v_lane_ids)));
 begin
@@ -30,8 +26,7 @@ begin
     from unnest(v_lane_ids) as l (id)
     cross join lateral (
         select case when exists (
-            select from pgbaton.job_history_default as h
-            where h.lane_id = l.id and h.finished_at >= since and h.finished_at < until
+            select from pgbaton._history_of_group(l.id, since, until)
             offset v_max_rows
         ) then 1024 else 1 end as slices
         offset 0
@@ -43,8 +38,7 @@ begin
             from pgbaton._time_slices(since, until, n.slices) as s
             cross join lateral (
                 select o.lo, o.hi, o.queue_id, o.state, o.run_at, o.claimed_at, o.finished_at
-                from pgbaton.job_history_default as o
-                where o.lane_id = l.id and o.finished_at >= s.starts_at and o.finished_at < s.ends_at
+                from pgbaton._history_of_group(l.id, s.starts_at, s.ends_at) as o
                 offset 0
             ) as h
             limit v_max_rows

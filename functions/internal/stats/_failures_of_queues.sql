@@ -27,13 +27,11 @@ begin
         from unnest(queue_ids) as q (id)
         cross join lateral (
             select h.*
-            from pgbaton.lane as l
+            from pgbaton._history_groups(array[q.id]) as l
             cross join lateral (
-                select n.lo, n.hi, n.state, n.attempt from pgbaton.job_history_default as n
-                where n.lane_id = l.id and n.finished_at >= since
+                select n.lo, n.hi, n.state, n.attempt from pgbaton._history_of_group(l.id, since, 'infinity') as n
                 offset 0
             ) as h
-            where l.queue_id = q.id
             limit max_rows
         ) as s
         where s.attempt > (s.state = 'completed')::integer

@@ -11,6 +11,8 @@ as $$
         when c.is_key_paused then 'paused key'
         when (span).run_at = 'infinity' then 'dependency'
         when (span).state = 'waiting' then 'key'
+        when exists (select from pgbaton.timed_pause as p where p.ends_at > horizon_at and p.paused_at < p.ends_at)
+            and pgbaton._lane_paused_until((span).lane_id, horizon_at) is not null then 'scheduled'
         when ((span).run_at > at) is not true then 'ready'
         -- A snoozed job is in the state retry too, but no failure put it there.
         when (span).state = 'retry' and exists (

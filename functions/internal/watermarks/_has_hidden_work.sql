@@ -1,5 +1,5 @@
--- Whether an event, a rewind, a due job or an expired lease lies between its proven watermark and its newest one, where
--- only a sweep looks. Locked rows count, because their transaction may roll back.
+-- Whether an event, a rewind, a due job or turn or an expired lease lies between its proven watermark and its newest
+-- one, where only a sweep looks. Locked rows count, because their transaction may roll back.
 -- proven: the argument of _newest_proven_watermark.
 create or replace function pgbaton._has_hidden_work(proven xid8)
 returns boolean
@@ -24,6 +24,6 @@ begin
         select from pgbaton.held_span as s
         where s.state in ('active', 'cancelling')
             and s.lease_until >= v_leases_from and s.lease_until < v_newest.leases_from
-    );
+    ) or (pgbaton._first_deferred_turn(v_due_from, v_newest.due_from) < v_newest.due_from) is true;
 end;
 $$;

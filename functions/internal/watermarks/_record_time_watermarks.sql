@@ -25,7 +25,7 @@ begin
     v_below_xid := case when began_before then xid8 '18446744073709551615' else pg_current_xact_id() end;
     -- Stop at the first row that is left, because it exceeded the batch or another transaction has locked it.
     if has_due and due_from < v_bound - interval '1 second' then
-        v_due_bound := least(v_bound, (
+        v_due_bound := least(v_bound, pgbaton._first_deferred_turn(due_from, at), (
             select s.run_at from only pgbaton.span as s
             where not s.ready and s.state in ('pending', 'retry', 'unknown_retry')
                 and s.run_at >= due_from and s.run_at <= at

@@ -137,6 +137,30 @@ RULES: dict[str, LiteralString] = {
         ) as r
         where l.kind = 'running' and u.places <> r.jobs
     """,
+    "a tenant's lane with a claimable job has a turn, unless the tenant is at max_running": """
+        select l.id, l.tenant from pgbaton.lane as l
+        where l.tenant <> '' and exists (
+            select from pgbaton.claimable_span as s
+            where s.lane_id = l.id
+                -- The sweep adds the turn of a job that committed behind the watermark.
+                and s.position >= (
+                    select h.start
+                    from pgbaton._tenant_lane_head(l.id, pgbaton._event_watermark()) as h
+                )
+        ) and l.id not in (
+            select lane_id from pgbaton.turn union all select lane_id from pgbaton.deferred_turn
+        ) and not exists (
+            select from pgbaton._running_tenants(l.queue_id) as r,
+                pgbaton._tenant_limit(l.queue_id, l.tenant) as m
+            where r.tenant = l.tenant and r.jobs >= m.max_running
+        )
+    """,
+    "each running job counts against the max_running of its tenant": """
+        select q.name, r.tenant from pgbaton.queue as q, pgbaton._running_tenants(q.id) as r,
+            pgbaton._tenant_limit(q.id, r.tenant) as m
+        where m.max_running is not null
+            and not r.lease_tokens <@ (pgbaton._tenant_usage(q.id, r.tenant)).lease_tokens
+    """,
     "who may start of a key has a place under its limit": """
         select s.lo, s.state from pgbaton.span as s
         where s.policy = 'singleton' and s.held_key is not null

@@ -36,6 +36,7 @@ def start(conn: psycopg.Connection[Any]) -> None:
     conn.execute("select pgbaton.create_queue('other', max_attempts => 1)")
     conn.execute("select pgbaton.create_queue('limited', max_attempts => 1, policy => 'stately')")
     conn.execute("select pgbaton.create_queue('empty')")
+    conn.execute("select pgbaton.create_queue('shared'), pgbaton.set_tenant_mode('shared')")
     conn.execute("select pgbaton.create_fifo_queue('f', max_attempts => 1)")
     conn.execute(
         "select pgbaton.create_fifo_queue('again', max_attempts => 9, retry_delay => '5 days',"

@@ -1,0 +1,28 @@
+-- When the next pause or rate ends that holds back a tenant of these queues at the given time; null if none does by
+-- until. open_ids: those of them for which _has_work was false. The other arguments are those of _lane_starts.
+create or replace function pgbaton._next_turn_time(
+    queue_ids integer[], open_ids integer[], job_types text[], tags text[], types_by_queue jsonb, at timestamptz,
+    until timestamptz
+)
+returns timestamptz
+language plpgsql volatile
+as $$
+declare
+    v_lanes constant pgbaton.lanes := pgbaton._lane_starts(open_ids, null, job_types, tags, null, types_by_queue);
+begin
+    return least((
+        select d.due_at from pgbaton.deferred_turn as d
+        where d.due_at between (select b.due_from from pgbaton._scan_bounds() as b) and until
+            and (d.lane_id < 0) is true and (d.queue_id = any (queue_ids)) is true
+        order by d.due_at
+        limit 1
+    ), (
+        -- The turns that no claim could defer yet.
+        select min(c.next_at) from unnest(v_lanes.lane_ids) as r (id)
+        cross join lateral (select distinct n.lane_id from pgbaton._ring_turns(r.id, _next_turn_time.tags) as n) as t
+        cross join lateral (select n.queue_id, n.tenant from pgbaton.lane as n where n.id = t.lane_id offset 0) as l
+        cross join lateral pgbaton._tenant_capacity(l.queue_id, l.tenant, at) as c
+        where r.id < 0
+    ));
+end;
+$$;

@@ -1,0 +1,67 @@
+-- One round of a claim whose lanes include rings. It serves the ring or the ordinary lanes that come first by priority
+-- and position.
+-- passed: the lanes and rings that have no more jobs for this claim. It is null in the result if that is all of them.
+-- cuts: as cut of _pick_spans, one for each turn. turns: for _end_turns. The rest is as in _pick_spans.
+create or replace function pgbaton._pick_round(
+    lanes pgbaton.lanes, limited_ids integer[], batch_size integer, free pgbaton.permit[], worker_id text, tags text[],
+    inout passed integer[], out his bigint[], out lone_his bigint[], out cuts pgbaton.span[], out los bigint[],
+    out jobs bigint, out has_twins boolean, out permits pgbaton.permit[], out turns pgbaton.taken_turn[]
+)
+language plpgsql volatile
+as $$
+declare
+    v_ring record;
+    v_lanes pgbaton.lanes;
+    v_first pgbaton.lanes;
+    v_picked record;
+begin
+    passed := coalesce(passed, '{}');
+    select r.*, t.lane_ids, t.head into v_ring
+    from unnest(lanes.lane_ids, lanes.priorities, lanes.are_plain) as r (id, priority, is_plain)
+    cross join lateral (
+        select array_agg(f.lane_id) as lane_ids, min(f.position) as head
+        from (
+            -- A batch is shared by up to eight tenants, and by more only if these have too few jobs.
+            select d.lane_id, d.position from pgbaton._ring_turns(r.id, tags) as d
+            where d.lane_id <> all (passed)
+            limit 8
+        ) as f
+    ) as t
+    where r.id < 0 and r.id <> all (passed) and t.lane_ids is not null
+    order by r.priority desc, t.head
+    limit 1;
+    if 0 < any (lanes.lane_ids) then
+        select array_agg(l.id), array_agg(l.priority), array_agg(l.is_plain), array_agg(l.watermark), array_agg(l.start)
+        into v_lanes.lane_ids, v_lanes.priorities, v_lanes.are_plain, v_lanes.watermarks, v_lanes.starts
+        from unnest(lanes.lane_ids, lanes.priorities, lanes.are_plain, lanes.watermarks, lanes.starts)
+            as l (id, priority, is_plain, watermark, start)
+        where l.id > 0 and l.id <> all (passed) and (l.priority < v_ring.priority) is not true;
+        v_first := pgbaton._lane_heads(v_lanes, 1);
+    end if;
+
+    if v_first.lane_ids is not null
+        and (v_first.priorities[1] = v_ring.priority and v_first.heads[1] > v_ring.head) is not true
+    then
+        v_picked := pgbaton._pick_spans(v_lanes, limited_ids, batch_size, free, worker_id);
+        cuts := case when (v_picked.cut).lo is not null then array[v_picked.cut] end;
+        passed := passed || case when v_picked.jobs < batch_size then v_lanes.lane_ids end;
+    elsif v_ring.id is not null then
+        v_picked := pgbaton._pick_turns(
+            v_ring.id, v_ring.is_plain, v_ring.lane_ids, limited_ids, batch_size, free, worker_id, tags, passed
+        );
+        cuts := v_picked.cuts;
+        turns := v_picked.turns;
+        passed := case when not lanes.lane_ids <@ v_picked.passed then v_picked.passed end;
+    else
+        jobs := 0;
+        passed := null;
+        return;
+    end if;
+    his := v_picked.his;
+    lone_his := v_picked.lone_his;
+    los := v_picked.los;
+    jobs := v_picked.jobs;
+    has_twins := v_picked.has_twins;
+    permits := v_picked.permits;
+end;
+$$;

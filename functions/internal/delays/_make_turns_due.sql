@@ -1,0 +1,27 @@
+-- Returns up to max_rows lanes to their rings, whose deferred turns are due from since to until. Skips locked ones.
+create or replace function pgbaton._make_turns_due(since timestamptz, until timestamptz, max_rows integer)
+returns void
+language plpgsql volatile
+as $$
+declare
+    v_lane_ids integer[];
+begin
+    with due as (
+        delete from pgbaton.deferred_turn as d
+        where d.ctid = any (array(
+            select o.ctid from pgbaton.deferred_turn as o
+            where o.due_at between since and until and (o.lane_id < 0) is true
+            order by o.due_at
+            limit max_rows
+            for update skip locked
+        ))
+        returning d.lane_id
+    )
+    select array_agg(d.lane_id) into v_lane_ids from due as d;
+    if v_lane_ids is not null then
+        perform pgbaton._reopen_lanes(v_lane_ids);
+        lock table pgbaton.span in row exclusive mode;  -- for _is_seen_by_all
+        perform pgbaton._wake_lanes(v_lane_ids, jobs => 2147483647);  -- each may have a backlog
+    end if;
+end;
+$$;

@@ -1,0 +1,42 @@
+-- Gives a turn to the lanes whose jobs, rewinds or turns a long transaction committed behind a watermark. Call it after
+-- _recheck_watermarks, with the same argument.
+create or replace function pgbaton._recheck_turns(proven xid8)
+returns void
+language plpgsql volatile
+as $$
+declare
+    v_now constant timestamptz := pgbaton._now();
+    v_event_watermark constant bigint := pgbaton._event_watermark();
+    v_lane_ids integer[];
+begin
+    with hidden as materialized (
+        select t.* from pgbaton._tenant_watermarks('turn', proven) as r
+        cross join lateral (
+            select n.ctid as address, n.lane_id from pgbaton.turn as n
+            where n.ring_id = r.id and n.position < (select s.start from pgbaton._ring_start(r.id) as s)
+                and n.position >= coalesce((
+                    select w.value from pgbaton._newest_proven_watermark('turn', r.id, proven) as w
+                ), 0)
+            order by n.ring_id, n.position
+            offset 0
+        ) as t
+    ), deleted as (
+        delete from pgbaton.turn as t
+        where t.ctid = any (array(
+            select o.ctid from pgbaton.turn as o
+            where o.ctid = any (array(select h.address from hidden as h))
+            for update skip locked
+        ))
+    )
+    select array(
+        select h.lane_id from hidden as h
+        union
+        select r.lane_id from pgbaton.rewind as r
+        cross join lateral (select n.queue_id from pgbaton.lane as n where n.id = r.lane_id offset 0) as l
+        where r.id >= v_event_watermark and (r.lane_id < 0) is true
+            and not exists (select from pgbaton._deferred_until(l.queue_id, r.lane_id, v_now))
+    )
+    into v_lane_ids;
+    perform pgbaton._reopen_lanes(v_lane_ids);
+end;
+$$;

@@ -1,0 +1,71 @@
+-- Takes those of these lanes out of their rings that cannot start a job, and returns them. A lane that waits for a time
+-- gets a deferred turn; next_at is the first such time. Skips a lane whose turn an open transaction relies on.
+-- Above READ COMMITTED that takes two transactions, since one that relied on the turn may have committed unseen: the
+-- first leaves a private turn, and the next one deletes it.
+create or replace function pgbaton._retire_turns(inout lane_ids integer[], out next_at timestamptz)
+language plpgsql volatile
+as $$
+declare
+    v_locked constant integer[] := array(
+        select l.id from pgbaton.lane as l where l.id = any (lane_ids) for update skip locked
+    );
+    v_xid constant xid8 := pg_current_xact_id_if_assigned();
+    v_event_floor constant bigint := pgbaton._event_floor();
+    v_now constant timestamptz := pgbaton._now();
+    v_queue_ids integer[];  -- those whose pauses and limits cannot be lifted before this transaction ends
+    v_unsure integer[];
+begin
+    if pgbaton._has_holds() then
+        v_queue_ids := array(
+            select q.id from (select distinct l.queue_id from pgbaton.lane as l where l.id = any (v_locked)) as q (id)
+            where pg_try_advisory_xact_lock_shared(pgbaton._advisory_class('queue limits'), q.id)
+        );
+    end if;
+    -- One snapshot for jobs and turns: a private turn may commit at any time.
+    with idle as materialized (
+        select l.id, l.queue_id, l.ring_id, h.head, c.next_at from pgbaton.lane as l
+        cross join lateral pgbaton._tenant_lane_head(l.id, v_event_floor) as h
+        left join lateral (
+            select n.* from pgbaton._tenant_capacity(l.queue_id, l.tenant, v_now) as n
+            where h.head is not null and l.queue_id = any (v_queue_ids)
+            offset 0
+        ) as c on true
+        where l.id = any (v_locked)
+            and (h.head is null or c.jobs = 0 and (c.next_at is not null or (c.usage).early_tokens = '{}'))
+    ), deleted as (
+        delete from pgbaton.turn as t
+        where t.ctid = any (array(
+            select o.ctid from idle as i
+            cross join lateral (
+                select n.ctid from pgbaton.turn as n
+                where n.lane_id = i.id and n.position >= (select s.start from pgbaton._ring_start(i.ring_id) as s)
+                order by n.lane_id, n.position
+                for update skip locked
+            ) as o
+        ))
+        returning t.lane_id, t.added_by
+    ), deferred as (
+        insert into pgbaton.deferred_turn (due_at, queue_id, lane_id)
+        select i.next_at, i.queue_id, i.id from idle as i
+        where i.next_at is not null and not exists (
+            select from pgbaton._deferred_until(i.queue_id, i.id, v_now) as d where d.due_at <= i.next_at
+        )
+    ), passed as (
+        -- No later claim would read these lanes and delete them.
+        delete from pgbaton.rewind as r
+        where v_event_floor is not null and r.ctid = any (array(
+            select o.ctid from pgbaton.rewind as o
+            where o.lane_id = any (array(select i.id from idle as i where i.head is null)) and o.id >= v_event_floor
+            for update skip locked
+        ))
+    )
+    select
+        coalesce(array_agg(i.id), '{}'), min(i.next_at),
+        array(select d.lane_id from deleted as d where coalesce(d.added_by, v_xid) = v_xid)
+    into lane_ids, next_at, v_unsure
+    from idle as i;
+    if v_unsure <> '{}' and not pgbaton._is_read_committed() then
+        perform pgbaton._add_turns(v_unsure);
+    end if;
+end;
+$$;

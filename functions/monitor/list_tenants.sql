@@ -1,0 +1,97 @@
+-- The tenants of a queue that have or recently had jobs, or have limits of their own or a pause, by name in byte order.
+-- after: the last name of the previous page. max_rows: 1 to 1000. tenant: only this one.
+--
+-- backlog: its jobs that are claimable, or wait for their key, a time or another job. ready: the claimable ones, also
+-- while it is paused. is_lower_bound: counting stopped early. It reads up to 10,000 claimable rows of a tenant, fewer
+-- in a page of more than 20, and 50,000 other rows of the queue. The limits are those in force.
+-- held_by: pause, max_running or rate if no job of it may start now. next_start_at: when a pause or rate allows one.
+-- Raises PB001, PB009, 22004 or 22023.
+create or replace function pgbaton.list_tenants(
+    queue text, after text default null, max_rows integer default 100, tenant text default null
+)
+returns table (
+    name text, backlog bigint, ready bigint, is_lower_bound boolean, running bigint, max_running integer,
+    rate_count integer, rate_interval interval, has_own_limits boolean, paused_until timestamptz, held_by text,
+    next_start_at timestamptz
+)
+language plpgsql stable security definer
+set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+    v_now constant timestamptz := pgbaton._now();
+    v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
+    v_event_floor constant bigint := pgbaton._event_watermark();
+    v_max_others constant integer := 50000;
+    v_max_ready integer;
+    v_names text[];
+begin
+    perform pgbaton._require_action(v_queue, 'monitor'), pgbaton._check_max_rows('max_rows', max_rows, 1000);
+    v_names := array(
+        -- No text lies between a name and that name followed by the lowest byte.
+        select n.name from pgbaton._tenant_names(
+            v_queue.id, greatest(concat(after, chr(1)), tenant collate "C"),
+            case when tenant is null then max_rows else 1 end, v_now
+        ) as n (name)
+        where (n.name <> tenant) is not true
+    );
+    if v_names = '{}' or not v_queue.has_tenants then
+        return;
+    end if;
+    v_max_ready := least(10000, 200000 / cardinality(v_names));
+    return query
+    with others as materialized (
+        -- No index finds these by lane.
+        select jsonb_object_agg(g.lane_id, g.jobs) as jobs, coalesce(sum(g.spans), 0) as spans
+        from (
+            select s.lane_id, sum(s.hi - s.lo + 1) as jobs, count(*) as spans
+            from (
+                select d.lane_id, d.lo, d.hi
+                from pgbaton._delayed_spans(v_queue.id, '{pending,retry,unknown_retry}', v_max_others) as d
+                union all
+                select h.lane_id, h.lo, h.hi from pgbaton.paused_key as k
+                cross join lateral (select * from pgbaton._key_holders(k.queue_id, k.singleton_key) offset 0) as h
+                where k.queue_id = v_queue.id and not h.ready and h.run_at is null
+                    and h.state in ('pending', 'retry', 'unknown_retry')
+                union all
+                select w.lane_id, w.lo, w.hi from only pgbaton.span as w
+                where w.queue_id = v_queue.id and w.state = 'waiting'
+                limit v_max_others
+            ) as s
+            group by s.lane_id
+        ) as g
+    ), leased as materialized (
+        select jsonb_object_agg(r.tenant, r.jobs) as jobs from pgbaton._running_tenants(v_queue.id) as r
+    )
+    select
+        n.name, (r.jobs + (
+            select coalesce(sum((o.jobs -> l.id::text)::bigint), 0)
+            from pgbaton._tenant_lanes(v_queue.id, n.name) as l (id)
+        ))::bigint,
+        r.jobs::bigint, r.spans = v_max_ready or o.spans = v_max_others, coalesce((e.jobs -> n.name)::bigint, 0),
+        m.max_running, m.rate_count, m.rate_interval, coalesce(m.tenant <> '', false),
+        case c.held_by when 'pause' then c.next_at end, c.held_by, c.next_at
+    from others as o
+    cross join leased as e
+    cross join unnest(v_names) with ordinality as n (name, ordinal)
+    cross join lateral (
+        select coalesce(sum(f.jobs), 0) as jobs, count(*) as spans
+        from (
+            select s.jobs from pgbaton._tenant_lanes(v_queue.id, n.name) as l (id)
+            cross join lateral pgbaton._tenant_lane_head(l.id, v_event_floor) as h
+            cross join lateral (
+                select k.hi - k.lo + 1 as jobs from pgbaton.claimable_span as k
+                where k.lane_id = l.id and k.position >= h.head
+                offset 0
+            ) as s
+            limit v_max_ready
+        ) as f
+    ) as r
+    cross join lateral pgbaton._tenant_capacity(v_queue.id, n.name, v_now) as c
+    left join lateral pgbaton._tenant_limit(v_queue.id, n.name) as m on true
+    order by n.ordinal;
+end;
+$$;

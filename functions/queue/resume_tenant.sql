@@ -1,0 +1,25 @@
+-- Ends the pause of a tenant, whether an operator or a worker began it. Jobs that were deferred keep their run_at.
+-- Waits for other calls that change the queue, and for its claims in progress.
+-- Raises PB001, PB003 (the queue has no tenants), PB009, 22004, 22023 or 40001.
+create or replace function pgbaton.resume_tenant(queue text, tenant text)
+returns void
+language plpgsql volatile security definer
+set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+    v_queue constant pgbaton.queue := pgbaton._begin_queue_change(queue);
+begin
+    perform pgbaton._check_tenant(v_queue, tenant);
+    perform pgbaton._lock_holds(v_queue);
+    delete from pgbaton.timed_pause as p
+    where p.queue_id = v_queue.id and p.tenant = resume_tenant.tenant and p.ends_at > pgbaton._now();
+    if found then
+        perform pgbaton._reopen_tenants(v_queue.id, tenant);
+        perform pgbaton._wake_queues(array[v_queue.id]), pgbaton._audit('resume_tenant', queue, null, null, tenant);
+    end if;
+end;
+$$;

@@ -1,0 +1,43 @@
+-- Turns fairness between tenants on or off. On: a tag "tenant:NAME" names the tenant of a new job; without one it is
+-- "default". Tenants with claimable jobs take turns, whatever their backlog, and do not count against max_lanes.
+-- Off: removes the limits and pauses of tenants. Either way, jobs that are already enqueued keep their place.
+-- Turning it off also says that such tags are only labels, so that nothing warns about them (get_tenant_mode).
+-- Raises PB001, PB009, 22004 or 40001.
+create or replace function pgbaton.set_tenant_mode(queue text, enabled boolean default true)
+returns void
+language plpgsql volatile security definer
+set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+    v_queue constant pgbaton.queue := pgbaton._begin_queue_change(queue);
+begin
+    if enabled is null then
+        raise exception using
+            errcode = 'null_value_not_allowed',
+            message = 'enabled is null',
+            hint = 'Pass true or false.';
+    end if;
+    if v_queue.has_tenants and not enabled then
+        perform pgbaton._lock_holds(v_queue);
+        delete from pgbaton.tenant_limit as l where l.queue_id = v_queue.id;
+        delete from pgbaton.timed_pause as p
+        where p.queue_id = v_queue.id and p.tenant > '' and p.ends_at > pgbaton._now();
+        perform pgbaton._reopen_tenants(v_queue.id, null);
+        perform pgbaton._wake_queues(array[v_queue.id]);
+    end if;
+    if not enabled then
+        insert into pgbaton.setting (queue_id, name, value) values (v_queue.id, 'tenant_warning', 'off')
+        on conflict do nothing;
+    end if;
+    if enabled = v_queue.has_tenants then
+        perform pgbaton._lock_queue_shared(queue, 'operate');  -- raises 40001 if it has changed since the snapshot
+        return;
+    end if;
+    update pgbaton.queue as q set has_tenants = enabled, is_limited = pgbaton._has_limits(q.id) where q.id = v_queue.id;
+    perform pgbaton._audit('set_tenant_mode', queue, null, null, enabled::text);
+end;
+$$;
