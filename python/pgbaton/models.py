@@ -12,6 +12,7 @@ from typing import Any, Literal, TypeVar, get_args, get_type_hints
 
 import psycopg
 
+from pgbaton._util.tenants import tenant_of
 from pgbaton.errors import IncompatibleServer
 
 __all__ = [
@@ -59,6 +60,8 @@ __all__ = [
     "ScheduleInfo",
     "Sleep",
     "SubscriptionInfo",
+    "TenantInfo",
+    "TenantMode",
     "UnreadableJson",
     "Verdict",
     "WorkerInfo",
@@ -189,6 +192,11 @@ class ClaimedJob:
     headers: dict[str, str] | None
     """The job's headers; None if it has none."""
 
+    @property
+    def tenant(self) -> str | None:
+        """The NAME of its tag `tenant:NAME`; None if it has none."""
+        return tenant_of(self.tags)
+
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
@@ -237,6 +245,8 @@ class JobReport:
     """Failed or deferred jobs that are reported together with the same number are due together."""
     isolate: bool = False
     """Divides its retry_group into cohorts, to find the job that made them all fail."""
+    pause: Literal["tenant", "queue"] | None = None
+    """Of a deferred job: what else waits for `run_in`, up to an hour."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -341,6 +351,43 @@ class ScheduleInfo:
     last_job_id: int | None
     last_error: str | None
     """Why the last run enqueued nothing; None if it did."""
+
+
+@dataclass(frozen=True, slots=True)
+class TenantMode:
+    """What applies to all tenants of a queue. The limits are the default for each."""
+
+    has_tenants: bool
+    paused_until: datetime | None
+    """The end of a pause that a handler has put on the whole queue."""
+    max_running: int | None
+    rate_count: int | None
+    rate_interval: timedelta | None
+    ignores_tenants: bool
+    """Whether a tenant deserves a warning, because `set_tenant_mode` was never called."""
+
+
+@dataclass(frozen=True, slots=True)
+class TenantInfo:
+    """A tenant of a queue, with the limits that are in force for it."""
+
+    name: str
+    backlog: int
+    """Jobs that are ready, or wait for their key, their time or a parent."""
+    ready: int
+    """Those that need only a claim. They count during a pause too."""
+    is_lower_bound: bool
+    """Whether counting stopped early, so that `backlog` and `ready` may be higher."""
+    running: int
+    max_running: int | None
+    rate_count: int | None
+    rate_interval: timedelta | None
+    has_own_limits: bool
+    paused_until: datetime | None
+    held_by: str | None
+    """`pause`, `max_running` or `rate`; None if it may start a job."""
+    next_start_at: datetime | None
+    """When the pause or the rate allows the next start."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -473,6 +520,11 @@ class JobInfo:
     """How an operator ended it: for example `skipped` or `deleted`."""
     headers: dict[str, str] | None
     """The job's headers; None if it has none."""
+
+    @property
+    def tenant(self) -> str | None:
+        """The NAME of its tag `tenant:NAME`; None if it has none."""
+        return tenant_of(self.tags)
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from datetime import timedelta
 from functools import cached_property, update_wrapper
 from operator import attrgetter
 from secrets import token_urlsafe
-from typing import Any, Generic, ParamSpec, TypeVar, Unpack, get_type_hints, overload
+from typing import Any, Generic, ParamSpec, TypeAlias, TypeVar, Unpack, get_type_hints, overload
 from uuid import UUID
 
 from pgbaton._client.producers import AsyncTarget, Target, producer_of
@@ -28,6 +28,7 @@ from pgbaton._serde.arguments import (
     json_value,
     several,
     text,
+    with_tenant,
     word,
     wrong_type,
 )
@@ -43,6 +44,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
 KEYS = (str, int, UUID)
+Tenant: TypeAlias = str | Callable[..., str | int | UUID | None]
 
 
 class BadArguments(ValueError):
@@ -78,6 +80,7 @@ class Task(Generic[P, R]):
         rules: Rules | None,
         task_dedup_id: Callable[..., Any] | None = None,
         schedules: tuple[Schedule, ...] = (),
+        tenant: Tenant | None = None,
     ) -> None:
         if isinstance(function, Task):
             raise TypeError(f"{function!r} is a task already: for another queue, call it from one")
@@ -104,6 +107,7 @@ class Task(Generic[P, R]):
         self._dedup_parts = names_for(
             task_dedup_id, self._signature.parameters, f"the task_dedup_id of {name}"
         )
+        self._set_tenant(tenant)
         update_wrapper(self, function, updated=())
 
     def __repr__(self) -> str:
@@ -234,10 +238,11 @@ class Task(Generic[P, R]):
         check_token(token)
         return JobHandle(job_id, token, self._decoded_result)
 
-    def using(self, **options: Unpack[JobOptions]) -> Task[P, R]:
+    def using(self, *, tenant: Tenant | None = None, **options: Unpack[JobOptions]) -> Task[P, R]:
         """The same task with other options, for example `send.using(delay=HOUR).enqueue(...)`.
 
         Args:
+            tenant (str | Callable): as for `task`; default the task's.
             **options (JobOptions): as for enqueue_job; they override those of the task.
 
         Returns:
@@ -246,6 +251,8 @@ class Task(Generic[P, R]):
         check_options(options)
         other = copy_of(self)
         other.options = JobOptions(**{**self.options, **options})
+        if tenant is not None:
+            other._set_tenant(tenant)
         return other
 
     def job(self, /, *args: P.args, **kwargs: P.kwargs) -> NewJob:
@@ -272,6 +279,8 @@ class Task(Generic[P, R]):
             own = self._made_of(self._dedup, self._dedup_parts, given, "task_dedup_id")
             job["dedup_id"] = scoped(self.name, own)
         job.update(self.options)  # type: ignore[typeddict-item]
+        if (tenant := self._tenant_of(given)) is not None:
+            job["tags"] = with_tenant(job.get("tags"), tenant) or ()
         if self._result_token is not None:
             job["headers"] = {**dict(job.get("headers") or {}), **header_of(self._result_token)}
         metadata = {name: extra for name, (_, extra) in encoded.items() if extra}
@@ -384,6 +393,19 @@ class Task(Generic[P, R]):
             return None
         return self._made_of(self._key, self._key_parts, given, "key")
 
+    def _set_tenant(self, tenant: Tenant | None) -> None:
+        self._tenant = tenant
+        if callable(tenant):
+            what = f"the tenant of {self.name}"
+            self._tenant_parts = names_for(tenant, self._signature.parameters, what)
+        else:
+            with_tenant(None, tenant)  # raises what is wrong with it
+
+    def _tenant_of(self, given: Mapping[str, Any]) -> str | None:
+        if callable(self._tenant):
+            return self._made_of(self._tenant, self._tenant_parts, given, "tenant")
+        return self._tenant
+
     def _made_of(
         self, make: Callable[..., Any], parts: list[str] | None, given: Mapping[str, Any], what: str
     ) -> str | None:
@@ -398,6 +420,7 @@ def task(
     *,
     key: Callable[..., str | int | UUID | None] | None = None,
     task_dedup_id: Callable[..., str | int | UUID | None] | None = None,
+    tenant: Tenant | None = None,
     schedule: Schedules = None,
     aliases: Iterable[str] = (),
     rules: Rules | None = None,
@@ -420,6 +443,8 @@ def task(
             example `lambda order_id: f"order {order_id}"`; default none.
         task_dedup_id (Callable): computes a dedup id in the same way. Unlike `dedup_id`, which all
             tasks of a queue share, it is scoped to this task. Default none.
+        tenant (str | Callable): whose jobs they are, in a queue whose tenants take turns: a name,
+            or a function like `key`. Default none.
         schedule (str | timedelta | Schedule | list[Schedule]): when workers that have the task
             enqueue it; default never.
         aliases (Iterable[str]): earlier names; a worker takes their jobs too. Default none.
@@ -476,6 +501,7 @@ def task(
             rules,
             task_dedup_id,
             schedules,
+            tenant,
         )
 
     return declare

@@ -56,7 +56,7 @@ _NAMES_OF_TYPES = {
     "integer[]": "priorities",
     "interval": "dead_letter_retention debounce delay fast_max fast_min key_rate_interval lease"
     " max_age max_wait rate_interval retention retry_delay retry_delay_max retry_in run_in"
-    " horizon period slow_delay step timeout ttl",
+    " duration horizon period slow_delay step timeout ttl",
     "interval[]": "backoff_schedule",
     "jsonb": "outcomes subscriptions filter headers jobs keys_if_undelivered payload result until",
     "jsonb[]": "payloads results",

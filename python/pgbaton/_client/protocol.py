@@ -111,6 +111,8 @@ def _outcome(report: JobReport, encode: Callable[[Any, int], Json]) -> str:
     check_boolean(report.isolate)
     if report.retry_group is not None:
         fields |= {"retry_group": integer(report.retry_group), "isolate": report.isolate}
+    if report.pause is not None:
+        fields["pause"] = text(report.pause)
     return str(json_value(fields))
 
 

@@ -12,7 +12,7 @@ import psycopg
 
 from pgbaton._runtime.context import Context
 from pgbaton._runtime.running import Run
-from pgbaton._util import ignored_keys
+from pgbaton._util import ignored_keys, ignored_tenants
 from pgbaton.models import ClaimedJob, Exchange, elapsed
 
 PERIOD = 10.0
@@ -49,6 +49,26 @@ class KeyAdvice:
             if await self._context.database.client.ignores_keys(queue):
                 message = f"found that {ignored_keys.warning(queue)}"
                 self._context.log.worker(logging.WARNING, "ignored keys", message)
+
+
+class TenantAdvice:
+    """Checks, once per queue, whether a job's tenant is being ignored by its queue."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._asked: set[str] = set()
+
+    def note_claim(self, exchange: Exchange) -> None:
+        for job in exchange.jobs:
+            if job.tags and job.queue not in self._asked and job.tenant is not None:
+                self._asked.add(job.queue)
+                self._context.spawn(self._ask(job.queue))
+
+    async def _ask(self, queue: str) -> None:
+        with suppress(psycopg.Error):  # advice must not stop a worker
+            if (await self._context.database.client.get_tenant_mode(queue)).ignores_tenants:
+                message = f"found that {ignored_tenants.warning(queue)}"
+                self._context.log.worker(logging.WARNING, "ignored tenants", message)
 
 
 @dataclass

@@ -12,6 +12,7 @@ from pgbaton._runtime.database import Database
 from pgbaton._runtime.events import EventLog, describe
 from pgbaton._runtime.handlers import Handlers
 from pgbaton._runtime.lifecycle import Lifecycle
+from pgbaton._runtime.pauses import Pauses
 from pgbaton._runtime.settings import Settings
 from pgbaton._runtime.slots import Slots
 from pgbaton._runtime.threads import Threads
@@ -34,6 +35,7 @@ class Context:
         self.timer_database = Database(settings, self.log)
         """Connected only during the calls of timers that have been slow."""
         self.slots = Slots(settings)
+        self.pauses = Pauses()
         self.threads = Threads(app.hooks.at_thread_end)
         self.wake = lifecycle.add_fetcher()
         """Set when there may be something to report or to claim."""

@@ -36,7 +36,7 @@ def trial_for(runs: Sequence[Run]) -> Run | None:
         job = RunningJob(*deepcopy(FIELDS(run.job)))
     except RecursionError:  # a deeply nested payload; the next attempt tries another job
         return None
-    return replace(run, job=job, retry_group=runs[0].job.id)
+    return replace(run, job=job, pauses=None, retry_group=runs[0].job.id)
 
 
 def is_unexplained(outcome: Outcome) -> bool:

@@ -17,6 +17,7 @@ from pgbaton._runtime.handover import Handover
 from pgbaton._runtime.lists import Lists
 from pgbaton._runtime.outcomes import Completed, Outcome, Released, Unstarted
 from pgbaton._runtime.pace import HOLD, Pace
+from pgbaton._runtime.pauses import ClaimPauses
 from pgbaton._runtime.registry import REGISTRY
 from pgbaton._runtime.reporter import Reporter
 from pgbaton._runtime.runner import Ended, Runner
@@ -55,7 +56,7 @@ class Executor:
             return False
         return handler.max_size is None or self.lists.has_room(handler)
 
-    def admit(self, exchange: Exchange) -> list[Slot]:
+    def admit(self, exchange: Exchange, pauses: ClaimPauses) -> list[Slot]:
         """Gives each key batch of a claim a slot."""
         context, slots = self._context, []
         state, worker_id = context.app.state, context.settings.worker_id
@@ -65,9 +66,8 @@ class Executor:
             runs: deque[Run] = deque()
             run, first = None, jobs[0]
             for job in reversed(jobs):
-                run = Run(
-                    running_job(FIELDS(job)), find(job), state, worker_id, run, job is not first
-                )
+                running = running_job(FIELDS(job))
+                run = Run(running, find(job), state, worker_id, run, job is not first, pauses)
                 runs.appendleft(run)
             is_exclusive = first.id in exchange.exclusive
             own = first.singleton_key if is_exclusive else first.id
@@ -190,6 +190,9 @@ class Executor:
     def _may_start(self, slot: Slot) -> bool:
         """Whether the slot's first job may start. If not, that job is settled."""
         run = slot.runs[0]
+        if run.is_snoozed:
+            self._return_unstarted(slot)
+            return False
         if (outcome := self._refusal(slot, run)) is not None:
             run.is_running = False
             self._settle(slot, run, outcome)
@@ -199,6 +202,16 @@ class Executor:
         self._context.lifecycle.note_unstarted(len(slot.runs))
         slot.runs[0].is_running = False
         self._settle(slot, slot.runs[0], Unstarted())
+
+    def _return_snoozed(self) -> None:
+        """Returns the jobs that were claimed ahead for a tenant or queue that is now paused."""
+        for slot in self._slots.waiting.copy():
+            if slot.runs and slot.runs[0].is_snoozed:
+                try:
+                    self._slots.waiting.remove(slot)
+                except ValueError:  # a thread has taken it, and will find the pause itself
+                    continue
+                self._return_unstarted(slot)
 
     def _take_back(self, slots: Sequence[Slot]) -> None:
         """Returns jobs that the event loop has not started, and those that wait behind them."""
@@ -278,7 +291,7 @@ class Executor:
             run.timer = self._loop.call_later(seconds, self._time_out, slot, run)
 
     def _on_ended(self, ended: list[Ended]) -> None:
-        waiting = []
+        waiting, has_paused = [], False
         self._pace.note_ended(len(ended), ended[-1][-1])
         for slot, run, outcome, goes_on, at in ended:
             if run.timer is not None:
@@ -289,11 +302,18 @@ class Executor:
                 self.lists.note_call(run.handler, at - (slot.started_at or at))
                 if is_unexplained(outcome):
                     self.lists.note_failure(run)
+            elif isinstance(outcome, Unstarted):
+                self._context.lifecycle.note_unstarted(len(slot.runs))
+            # Noted again, for a claim that was sent since the handler ended.
+            has_paused |= self._context.pauses.note(run.job, outcome)
             self._settle(slot, run, outcome, goes_on)
             if goes_on:
                 self._note_start(slot, slot.runs[0])
             elif slot.runs:
                 waiting.append(slot)
+        if has_paused:
+            self._reporter.is_urgent = True
+            self._return_snoozed()
         if waiting:
             self._start(waiting)
         if self._slots.waiting:

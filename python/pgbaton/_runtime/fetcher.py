@@ -14,11 +14,12 @@ import psycopg
 from pgbaton._client.protocol import Subscription
 from pgbaton._connection.idle import LOCKED_POLL, POLL
 from pgbaton._connection.waiting import wait_for_event
-from pgbaton._runtime.advice import BusyKeyAdvice, CapacityAdvice, KeyAdvice
+from pgbaton._runtime.advice import BusyKeyAdvice, CapacityAdvice, KeyAdvice, TenantAdvice
 from pgbaton._runtime.context import Context
 from pgbaton._runtime.culprits import may_share_retry
 from pgbaton._runtime.executor import Executor
 from pgbaton._runtime.pace import Pace
+from pgbaton._runtime.pauses import ClaimPauses
 from pgbaton._runtime.queues import Queues
 from pgbaton._runtime.renewer import Renewer
 from pgbaton._runtime.reporter import REFUSALS, Pending, Reporter
@@ -53,7 +54,9 @@ class Fetcher:
     _waited: float = 0.0
 
     def __post_init__(self) -> None:
+        self._pauses = ClaimPauses()
         self._key_advice = KeyAdvice(self.context)
+        self._tenant_advice = TenantAdvice(self.context)
         self._busy_key_advice = BusyKeyAdvice(self.context)
         self._capacity_advice = CapacityAdvice(self.context, self.queues.names)
 
@@ -66,7 +69,7 @@ class Fetcher:
             await self._linger()
             wake.clear()
             self.executor.start_lists()
-            sent = self.reporter.take()
+            sent, self._pauses = self.reporter.take(), context.pauses.watch()
             lifecycle.check_memory()
             suspect = self.queues.to_retry()
             queues = suspect or self.queues.healthy
@@ -104,6 +107,8 @@ class Fetcher:
         runner.collect()
         if not context.lifecycle.may_start_ahead:
             self.executor.release_waiting()
+        if self.reporter.is_urgent:
+            return False
         if context.slots.free >= 0 or (self.pace.is_flowing and self._ahead()):
             return False
         runner.announce_at = self.pace.window // 2 if self.pace.is_flowing else 0
@@ -197,14 +202,17 @@ class Fetcher:
             self.waiter.found()
             self.on_claim()
             self._key_advice.note_claim(exchange)
+            self._tenant_advice.note_claim(exchange)
             if self.pace.is_flowing:  # send the next call first, since handlers will hold the GIL
-                self.context.spawn(self._begin(exchange, sent_at, free))
+                self.context.spawn(self._begin(exchange, self._pauses, sent_at, free))
             else:
-                await self._begin(exchange, sent_at, free)
+                await self._begin(exchange, self._pauses, sent_at, free)
 
-    async def _begin(self, exchange: Exchange, sent_at: float, free: int) -> None:
+    async def _begin(
+        self, exchange: Exchange, pauses: ClaimPauses, sent_at: float, free: int
+    ) -> None:
         self.context.slots.arriving -= len(exchange.key_batches)
-        slots = self.executor.admit(exchange)
+        slots = self.executor.admit(exchange, pauses)
         await self.renewer.hold(slots, sent_at)
         if not self.pace.is_enabled:  # workers with batch handlers never claim ahead
             await self._read_cohorts(slots)

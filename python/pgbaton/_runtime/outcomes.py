@@ -10,7 +10,7 @@ import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
-from typing import Any, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 from pgbaton._client.tracing import type_name
 from pgbaton._runtime.frames import location_of, report_of
@@ -84,12 +84,19 @@ class Snooze(Exception):
 
     Args:
         delay (timedelta): when it is claimable again.
+        pause (str): "tenant" or "queue": the other jobs of its tenant or queue wait as well, for up
+            to an hour. Use it after a status 429. Default: only this job waits.
     """
 
-    def __init__(self, delay: Interval) -> None:
+    _pause: Literal["tenant", "queue"] | None = None  # a subclass may have a `pause` of its own
+
+    def __init__(self, delay: Interval, *, pause: Literal["tenant", "queue"] | None = None) -> None:
         super().__init__(f"again in {delay}")
         interval(delay)
+        if pause not in (None, "tenant", "queue"):
+            raise ValueError(f'pause is {pause!r:.100}: pass "tenant" or "queue"')
         self.delay = delay
+        self._pause = pause
 
 
 class Cancelled(Exception):
@@ -139,6 +146,8 @@ class Released:
     """The job is released without using an attempt."""
 
     run_in: Interval = timedelta(0)
+    pause: Literal["tenant", "queue"] | None = field(default=None, kw_only=True)
+    """What else waits for that long."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,7 +186,7 @@ def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
         return Stopped()
     ruling = error if isinstance(error, Ruling) else matching_rule(error, rules or {})
     if isinstance(ruling, Snooze):
-        return Released(ruling.delay)
+        return Released(ruling.delay, pause=ruling._pause)
     retry_in = ruling.after if isinstance(ruling, Retry) else None
     permanent = isinstance(ruling, Fail) and ruling.permanent
     report = "" if isinstance(error, Retry) else _traceback(error)

@@ -44,7 +44,7 @@ def report_of(run: Run, outcome: Outcome, keep_stacks: bool) -> JobReport:
         return report("unstarted")
     if outcome == Released():
         return report("released")
-    return report("deferred", run_in=outcome.run_in)
+    return report("deferred", run_in=outcome.run_in, pause=outcome.pause)
 
 
 def count_of(outcome: Outcome, state: JobState | None) -> str:

@@ -15,7 +15,7 @@ from pgbaton._runtime.batches import Batch
 from pgbaton._runtime.calling import awaited, outcome_without_call, run_async, run_sync, run_within
 from pgbaton._runtime.context import Context
 from pgbaton._runtime.handover import Handover
-from pgbaton._runtime.outcomes import Completed, Outcome, Stopped, of_error
+from pgbaton._runtime.outcomes import Completed, Outcome, Stopped, Unstarted, of_error
 from pgbaton._runtime.registry import REGISTRY
 from pgbaton._runtime.running import Run
 from pgbaton._runtime.slots import Slot
@@ -50,6 +50,7 @@ class Runner:
         self._slots = context.slots
         self._waiting = context.slots.waiting
         self._lifecycle = context.lifecycle
+        self._pauses = context.pauses
         self._threads = context.threads
         self._app = context.app
         self._around = tuple(context.app.hooks.around)
@@ -126,7 +127,10 @@ class Runner:
         call = run_async if is_used() else awaited
         began = time.monotonic()
         try:
-            outcome = Stopped() if run.cancel_reason else await call(run, self._around)
+            if run.is_snoozed:
+                outcome: Outcome = Unstarted()
+            else:
+                outcome = Stopped() if run.cancel_reason else await call(run, self._around)
         except Exception as error:  # raised by a tracer
             outcome = of_error(error)
         finally:
@@ -145,8 +149,11 @@ class Runner:
             run, end = call
             began = time.monotonic()
             try:
-                with consuming(run) as note:
-                    note(outcome := self._call(run))
+                if run.is_snoozed:
+                    outcome: Outcome = Unstarted()
+                else:
+                    with consuming(run) as note:
+                        note(outcome := self._call(run))
             except BaseException as error:
                 outcome = of_error(error)
             run.seconds = time.monotonic() - began
@@ -164,14 +171,17 @@ class Runner:
     def _end(self, slot: Slot, run: Run, outcome: Outcome) -> Call | None:
         """Returns the next job of the key batch, or a waiting one, if it can run right here."""
         outcome, following, now = run.conclude(outcome), run.next, time.monotonic()
+        has_paused = self._pauses.note(run.job, outcome)
         if following is None or run.cancel_reason or not isinstance(outcome, Completed):
             REGISTRY.leave(slot)  # here, since a thread may outlive its worker
             following = None
         elif now > slot.start_by or not self._can_follow(run, following):
             following = None
         # Taken before the control thread sees a free slot, or both would start a job. An
-        # interrupted handler takes none, because its slot may have been reused.
-        successor = self.take_waiting(now) if self._waiting and not run.cancel_reason else None
+        # interrupted handler takes none, because its slot may have been reused. Nor does one that
+        # asks for a pause, which is to be announced at once.
+        goes_on = self._waiting and not (run.cancel_reason or has_paused)
+        successor = self.take_waiting(now) if goes_on else None
         self._ended.append((slot, run, outcome, following is not None, now))
         if successor is not None:
             return self._succeed(run, successor)
@@ -222,6 +232,7 @@ class Runner:
         ended, closed, now = [], set(), time.monotonic()
         for (run, slot), outcome in zip(slots.items(), batch.outcomes(of_call), strict=True):
             if slot not in closed:
+                self._pauses.note(run.job, outcome)
                 goes_on = run.rest_started and isinstance(outcome, Completed)
                 ended.append((slot, run, outcome, goes_on, now))
                 if not goes_on:

@@ -21,6 +21,7 @@ from pgbaton._runtime.outcomes import (
     Stopped,
     UnstorableResult,
 )
+from pgbaton._runtime.pauses import ClaimPauses
 from pgbaton._serde.arguments import integer, text
 from pgbaton.errors import InvalidState
 from pgbaton.models import ClaimedJob, job_maker
@@ -165,6 +166,8 @@ class Run:
     """The following job of its key batch."""
     is_reserved: bool = False
     """It follows another job of its key batch."""
+    pauses: ClaimPauses | None = None
+    """Those that handlers have asked for since its claim."""
     rest_started: bool = False
     """The next job of its key batch is in the same list."""
     cohort: int | None = None
@@ -195,6 +198,11 @@ class Run:
 
     def __post_init__(self) -> None:
         set_run(self.job, self)
+
+    @property
+    def is_snoozed(self) -> bool:
+        """Whether another job's `Snooze` has paused its tenant or queue, so it must not start."""
+        return self.pauses is not None and self.pauses.cover(self.job) and not self.cancel_reason
 
     def note_progress(self, said: dict[str, Any]) -> None:
         self.progress = {**self.progress, **said}

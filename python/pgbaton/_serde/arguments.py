@@ -19,6 +19,7 @@ from enum import Enum
 from typing import Any, Final, TypeAlias, TypedDict
 
 from pgbaton._serde.json_text import JsonText, write
+from pgbaton._util import tenants
 
 Json: TypeAlias = Any
 Interval: TypeAlias = timedelta | str
@@ -71,6 +72,7 @@ class SingleJob(JobOptions, total=False):
 
     payload: Json
     job_type: str
+    tenant: str | None
 
 
 class NewJob(SingleJob, total=False):
@@ -261,6 +263,21 @@ def texts(values: Iterable[str | None] | None) -> Argument:
     return None if values is None else array(map(text, several(values)))
 
 
+def with_tenant(tags: Iterable[str] | None, tenant: str | None) -> Iterable[str] | None:
+    """The tags, and the one that stands for the tenant if there is one."""
+    if tenant is None:
+        return tags
+    given = [] if tags is None else list(several(tags))
+    with argument("tenant"):
+        own = tenants.tag_of(word(tenant))
+        for tag in given:
+            if isinstance(tag, str) and tag.startswith(tenants.PREFIX) and tag != own:
+                raise ValueError(
+                    f"{reprlib.repr(tenant)} contradicts the tag {reprlib.repr(tag)}: pass only one"
+                )
+    return [*given, own]
+
+
 def integers(values: Iterable[int] | None) -> Argument:
     if type(values) is list and set(map(type, values)) == {int}:  # the same, ten times as fast
         return f"{{{str(values)[1:-1]}}}"
@@ -317,7 +334,10 @@ def _converted(
 
 def _numbered(number: int, job: NewJob) -> dict[str, Any]:
     try:
-        return _converted(job, _IN_A_JOB)
+        found = _converted(job, _IN_A_JOB)
+        if (tenant := found.pop("tenant", None)) is not None:
+            found["tags"] = with_tenant(found.get("tags"), tenant)
+        return found
     except TypeError as error:
         raise TypeError(f"job {number}: {error}") from None
     except ValueError as error:

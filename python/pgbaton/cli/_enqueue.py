@@ -26,6 +26,7 @@ from pgbaton.cli._payload import (
     parse,
     read_json,
 )
+from pgbaton.cli._tenant_notes import note_if_ignored
 
 
 def enqueue(
@@ -78,6 +79,9 @@ def enqueue(
         typer.Option(
             "--key-field", "--key-column", help="The key of each job is this field of its payload."
         ),
+    ] = None,
+    tenant: Annotated[
+        str | None, typer.Option(help="Whose job it is, in a queue whose tenants take turns.")
     ] = None,
     priority: Annotated[int | None, typer.Option(help="Larger runs first.")] = None,
     job_type: Annotated[
@@ -157,6 +161,7 @@ def enqueue(
         "singleton_key": key,
         "job_type": job_type,
         "tags": tag,
+        "tenant": tenant,
         "run_at": instant(run_at),
         "delay": delay,
         "max_attempts": max_attempts,
@@ -174,7 +179,9 @@ def enqueue(
         job = _with_key({"payload": body, **options}, key_field)
         with client_of(dsn) as client:
             job_id = client.enqueue_job(queue, **job)
-        print_answer({"job_id": job_id}, job_id, as_json)
+            print_answer({"job_id": job_id}, job_id, as_json)
+            if tenant is not None:
+                note_if_ignored(client, queue)
         return
 
     def job_of(text: str) -> NewJob:

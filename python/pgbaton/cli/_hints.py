@@ -18,18 +18,23 @@ COMMANDS = {
     "drop_schedule": "schedule delete",
     "enqueue_job": "enqueue",
     "enqueue_jobs": "enqueue --jobs",
+    "get_tenant_mode": "queue tenants",
     "job_dependencies": "job show",
     "list_dead_jobs": "dlq list",
     "list_queues": "queue list",
     "list_schedules": "schedule list",
+    "list_tenants": "queue tenants",
     "pause_queue": "queue pause",
     "purge_dead_jobs": "dlq purge",
     "resume_key": "queue resume",
     "resume_queue": "queue resume",
+    "resume_tenant": "queue tenants --resume",
     "retry_job": "job retry",
     "run_maintenance": "maintain",
     "set_fifo_mode": "queue update --fifo",
     "set_queue_limits": "queue limit",
+    "set_tenant_limits": "queue tenants",
+    "set_tenant_mode": "queue tenants --on",
     "skip_job": "job skip",
     "stop_waiting": "job stop-waiting",
     "update_queue": "queue update",
@@ -37,7 +42,7 @@ COMMANDS = {
 }
 """The command for each function that hints, health() and why_not_running() name; some have none."""
 OF_A_KEY = {"resume_key"}
-"""Functions whose second argument is a key. The others take a job id, which implies the queue."""
+"""Functions whose second argument is a key. Most others take a job id, which implies the queue."""
 OPTIONS = {
     "on_duplicate => 'skip'": "--skip-duplicates",
     "on_duplicate => 'replace'": "--replace-duplicates",
@@ -84,6 +89,9 @@ def _command(call: re.Match[str]) -> str:
         given.insert(1, "--key")
     elif function == "set_fifo_mode":
         del given[1:]
+    elif command.startswith("queue tenants"):  # takes the queue and the tenant
+        if any(word.lstrip("'").startswith("-") for word in given):
+            given.insert(0, "--")
     elif len(given) == 2:
         del given[0]
     return f"`{' '.join(['pgbaton', command, *given])}`"

@@ -16,7 +16,7 @@ from pgbaton._client import tracing
 from pgbaton._client.payload_size import fitting
 from pgbaton._serde.arguments import NewJob, SingleJob, job_list, json_value, text
 from pgbaton._serde.json_text import write
-from pgbaton._util import ignored_keys
+from pgbaton._util import ignored_keys, ignored_tenants
 from pgbaton._util.text import printable_json, sentence
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._hints import hint_of
@@ -86,7 +86,7 @@ def load(
 ) -> None:
     """Prints the outcomes after the commit; until then they are kept in a temporary file."""
     counts: Counter[str] = Counter()
-    keys = FileKeys()
+    keys, has_tenants = FileKeys(), False
     with SpooledTemporaryFile(BATCH_SIZE, "w+", encoding="utf-8") as output:
         with psycopg.connect(dsn, client_encoding="UTF8", prepare_threshold=None) as connection:
             connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
@@ -98,10 +98,13 @@ def load(
                     counts.update(one.outcome for one in done)
                     for entry in batch:
                         keys.add(entry.line, entry.job.get("singleton_key"))
+                        has_tenants |= entry.job.get("tenant") is not None
                     bar.update(task, completed=position())
                 notes = list(keys.notes())
                 if keys.has_keys and ignored_keys.are_ignored(connection, queue):
                     notes.append(ignored_keys.warning(queue))
+                if has_tenants and ignored_tenants.are_ignored(connection, queue):
+                    notes.append(ignored_tenants.warning(queue))
                 if as_json:
                     output.write("\n]\n" if counts else "[]\n")
                 output.seek(0)  # flushes, so a full disk fails before the commit

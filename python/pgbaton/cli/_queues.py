@@ -22,6 +22,7 @@ from pgbaton.cli._io import (
     print_record,
     print_rows,
 )
+from pgbaton.cli._tenants import tenants
 from pgbaton.models import OnExhausted, QueueHistoryPoint, QueueInfo, QueuePolicy
 
 Policy: TypeAlias = Annotated[
@@ -368,5 +369,6 @@ COMMANDS: list[Callable[..., Any]] = [
     pause,
     resume,
     paused,
+    tenants,
     drop,
 ]

@@ -17,6 +17,7 @@ from pgbaton.cli._errors import UNHEALTHY, say
 from pgbaton.cli._hints import in_commands
 from pgbaton.cli._io import AsJson, Dsn, MaybeQueue, client_of, out, print_json, print_rows
 from pgbaton.cli._key_notes import ignored_keys
+from pgbaton.cli._tenant_notes import ignored_tenants
 from pgbaton.cli._text import one_line
 from pgbaton.client import Client
 from pgbaton.models import HealthCheck
@@ -44,12 +45,12 @@ def doctor(
     """Check server and queues, with advice; exit code 3 when something is bad."""
     with client_of(dsn) as client:
         checks = client.health()
-        notes = [*_failing_attempts(client), *ignored_keys(client)]
+        notes = [*_failing_attempts(client), *ignored_keys(client), *ignored_tenants(client)]
     if as_json:
         print_json(checks)
     else:
         out().print(health_table(checks))
-    for note in notes:  # not checks: both can be normal, and the exit code must not change
+    for note in notes:  # not checks: each can be normal, and the exit code must not change
         say(f"note: {note}", "yellow")
     unhealthy = {"bad", "warn"} if strict else {"bad"}
     if any(check.status in unhealthy for check in checks):

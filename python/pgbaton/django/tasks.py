@@ -28,6 +28,7 @@ from pgbaton._serde.arguments import (
     check_function,
     result_value,
     several,
+    with_tenant,
 )
 from pgbaton.django._connections import client, problem_of, savepoint
 from pgbaton.django._framework import (
@@ -93,6 +94,7 @@ class PgbatonTask(TaskOf[P, R]):
         timeout (timedelta): how long an attempt may run; default the worker's.
         schedule (str | timedelta | Schedule | list[Schedule]): when workers enqueue it; default
             never.
+        tenant (str | Callable): whose job it is, given like singleton_key; default none.
     """
 
     singleton_key: Key | None = None
@@ -103,11 +105,12 @@ class PgbatonTask(TaskOf[P, R]):
     task_dedup_id: Key | None = None
     timeout: timedelta | None = None
     schedule: Schedules = field(default=None, hash=False)
+    tenant: Key | None = None
 
     def __post_init__(self) -> None:
         """Validates the options now instead of at the first enqueue."""
         super().__post_init__()
-        for option in ("singleton_key", "dedup_id", "task_dedup_id"):
+        for option in ("singleton_key", "dedup_id", "task_dedup_id", "tenant"):
             key = getattr(self, option)
             if key is not None and not isinstance(key, str):
                 with argument(option):
@@ -143,6 +146,7 @@ class PgbatonTask(TaskOf[P, R]):
         on_duplicate: str | None = None,
         max_attempts: int | None = None,
         task_dedup_id: Key | None = None,
+        tenant: Key | None = None,
     ) -> PgbatonTask[P, R]:
         """The same task with other options; None leaves one as it is."""
         changes = {
@@ -156,6 +160,7 @@ class PgbatonTask(TaskOf[P, R]):
             "on_duplicate": on_duplicate,
             "max_attempts": max_attempts,
             "task_dedup_id": task_dedup_id,
+            "tenant": tenant,
         }
         given: dict[str, Any] = {
             name: value for name, value in changes.items() if value is not None
@@ -184,6 +189,7 @@ def task(
     task_dedup_id: Key | None = None,
     timeout: timedelta | None = None,
     schedule: Schedules = None,
+    tenant: Key | None = None,
 ) -> Callable[[Callable[Concatenate[TaskContext[Any, Any], P], R]], PgbatonTask[P, R]]: ...
 
 
@@ -202,6 +208,7 @@ def task(
     task_dedup_id: Key | None = None,
     timeout: timedelta | None = None,
     schedule: Schedules = None,
+    tenant: Key | None = None,
 ) -> Callable[[Callable[P, R]], PgbatonTask[P, R]]: ...
 
 
@@ -221,6 +228,7 @@ def task(
     task_dedup_id: Key | None = None,
     timeout: timedelta | None = None,
     schedule: Schedules = None,
+    tenant: Key | None = None,
 ) -> Any:
     """Django's task decorator, with pgbaton's additional options.
 
@@ -243,6 +251,7 @@ def task(
         timeout (timedelta): how long an attempt may run; default the worker's.
         schedule (str | timedelta | Schedule | list[Schedule]): when workers enqueue it; default
             never.
+        tenant (str | Callable): whose job it is, given like singleton_key; default none.
 
     Returns:
         PgbatonTask: the task.
@@ -267,6 +276,7 @@ def task(
             task_dedup_id=task_dedup_id,
             timeout=timeout,
             schedule=schedule,
+            tenant=tenant,
         )
 
     return declare if function is None else declare(function)
@@ -512,7 +522,7 @@ def job_of(task: Task[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any])
     )
     if isinstance(task, PgbatonTask):
         job["singleton_key"] = made_by("singleton_key", task, args, kwargs)
-        job["tags"] = task.tags
+        job["tags"] = with_tenant(task.tags, made_by("tenant", task, args, kwargs)) or ()
         job["dedup_id"] = made_by("dedup_id", task, args, kwargs)
         if task.dedup_id is None:
             job["dedup_id"] = scoped(task.module_path, made_by("task_dedup_id", task, args, kwargs))

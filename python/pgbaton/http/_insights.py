@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any
 
+import psycopg
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -18,6 +19,7 @@ from pgbaton.http._watch import for_browser, seen
 
 MAX_ATTEMPTS = 20
 MAX_CAUSES = 50
+MAX_TENANTS = 20
 PERIODS = {
     "hour": (timedelta(hours=1), timedelta(minutes=1)),
     "day": (timedelta(days=1), timedelta(minutes=10)),
@@ -67,7 +69,7 @@ async def key(request: Request) -> Response:
 
 
 async def overview(request: Request) -> Response:
-    """GET /ui/queues/{queue}/overview: history, busiest keys, workers and settings."""
+    """GET /ui/queues/{queue}/overview: history, tenants, busiest keys, workers and settings."""
     client = state_of(request).client
     queue = queue_of(request)
     period = request.query_params.get("period", "hour")
@@ -80,11 +82,23 @@ async def overview(request: Request) -> Response:
         "period": length,
         "step": step,
         "history": history,
+        "tenants": await _tenants(client, queue, request.query_params.get("tenants_after")),
         "keys": await client.busiest_keys(queue),
         "workers": await client.list_workers(queue),
         "settings": next((row for row in queues.get("rows", ()) if row.queue == queue), None),
     }
     return answer(for_browser(found))
+
+
+async def _tenants(client: AsyncClient, queue: str, after: str | None) -> dict[str, Any] | None:
+    """One page; None if the database cannot tell, as before an upgrade."""
+    try:
+        mode = await client.get_tenant_mode(queue)
+        rows = await client.list_tenants(queue, after, MAX_TENANTS + 1) if mode.has_tenants else []
+    except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
+        return None
+    page = rows[:MAX_TENANTS]
+    return {"mode": mode, "rows": page, "next": page[-1].name if len(rows) > len(page) else None}
 
 
 async def throughput(request: Request) -> Response:

@@ -26,6 +26,7 @@ from pyspark.sql.types import (
     TimestampType,
 )
 
+from pgbaton._util import tenants
 from pgbaton.spark._compat import VariantType, error_condition, split_sort_order
 
 ColumnOrName: TypeAlias = Column | str
@@ -67,6 +68,7 @@ class Wanted:
     dedup: ColumnOrName | Sequence[ColumnOrName] | None = None
     after: Sequence[int] | ColumnOrName | None = None
     on_failed: str | Column = "wait"
+    tenant: ColumnOrName | None = None
     _warnings: set[str] = dataclasses.field(default_factory=set)
 
     def warn_once(self, message: str) -> None:
@@ -131,6 +133,8 @@ def _columns(df: DataFrame, wanted: Wanted) -> dict[str, Column]:
         columns["job_type"] = _typed(df, "job_type", wanted.job_type, StringType)
     if wanted.tags is not None:
         columns["tags"] = _tags(df, wanted.tags)
+    if wanted.tenant is not None:
+        columns["tags"] = _with_tenant(df, wanted, columns.get("tags"))
     if wanted.run_at is not None:
         columns["run_at"] = _typed(df, "run_at", wanted.run_at, TimestampType)
     if wanted.dedup is not None:
@@ -143,7 +147,7 @@ def _columns(df: DataFrame, wanted: Wanted) -> dict[str, Column]:
 
 
 def _texts(df: DataFrame, wanted: Wanted, name: str) -> list[Column]:
-    """The columns of the argument `key` or `dedup`, as text."""
+    """The columns of the argument `key`, `dedup` or `tenant`, as text."""
     given = getattr(wanted, name)
     listed = given if isinstance(given, Sequence) and not isinstance(given, str) else [given]
     columns = [_typed(df, name, column, None) for column in listed]
@@ -268,6 +272,16 @@ def _tags(df: DataFrame, tags: Sequence[str] | ColumnOrName) -> Column:
     raise ValueError(
         f"tags is a column of {kind.simpleString()}: pass one of array<string>, or a list of tags"
     )
+
+
+def _with_tenant(df: DataFrame, wanted: Wanted, tags: Column | None) -> Column:
+    """The tags with that of the row's tenant, unless it is null. The server checks the names."""
+    if not isinstance(wanted.tenant, str | Column):
+        raise ValueError(f"tenant is {wanted.tenant!r:.100}: pass one Column or its name")
+    [name] = _texts(df, wanted, "tenant")
+    tag = F.concat(F.lit(tenants.PREFIX), name.cast("binary").cast("string"))  # without collation
+    own = F.array_compact(F.array(tag))
+    return own if tags is None else F.concat(tags.cast("array<string>"), own)
 
 
 def _typed(df: DataFrame, name: str, column: ColumnOrName, wanted: type[DataType] | None) -> Column:

@@ -87,7 +87,7 @@ def assert_enqueued(
             for a queue the payload. Default any.
         count (int): how many; default at least one.
         **expected: fields of JobInfo and their values, for example singleton_key, priority,
-            tags, state or attempt.
+            tenant, tags, state or attempt.
 
     Returns:
         list[JobInfo]: the matching jobs.

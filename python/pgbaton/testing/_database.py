@@ -32,6 +32,7 @@ KEPT = (
     "queue_limit",
     "schedule",
     "subscription",
+    "tenant_limit",
 )
 """Tables that hold configuration, which `clean` keeps."""
 CLEAN = """
@@ -71,6 +72,13 @@ SECONDS_TO_JOBS = """
         select j.queue, greatest(j.run_at, pgbaton._next_start(q.id, 'SINCE')) as at
         from pgbaton.live_jobs as j inner join pgbaton.queue as q on q.name = j.queue
         where j.state in ('waiting', 'pending', 'retry', 'unknown_retry')
+        union all
+        select q.name, (pgbaton._tenant_capacity(q.id, t.name, 'SINCE')).next_at
+        from (
+            select distinct j.queue, pgbaton._tenant_of(j.tags) as name from pgbaton.live_jobs as j
+            where j.state in ('waiting', 'pending', 'retry', 'unknown_retry')
+        ) as t
+        inner join pgbaton.queue as q on q.name = t.queue and q.has_tenants
     ) as due
     where due.at > 'SINCE' and isfinite(due.at)
     group by due.queue
@@ -89,7 +97,7 @@ async def read_clock(target: Target) -> str:
 
 
 async def advance_to_next_job(target: Target, queues: list[str], since: str) -> bool:
-    """Moves the clock to when a job is due or a rate admits one; false if there is none.
+    """Moves the clock to when a job is due, or a rate or pause admits one; false if never.
 
     since: `read_clock` before the last claim. A job may have become due after that claim.
     """

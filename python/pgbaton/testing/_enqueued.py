@@ -40,7 +40,7 @@ async def fitting(
 
 def expectation(what: What, payload: Any, fields: Mapping[str, Any]) -> dict[str, Any]:
     """The expected values, by field of JobInfo."""
-    known = JobInfo.__dataclass_fields__
+    known = [*JobInfo.__dataclass_fields__, "tenant"]
     if unknown := [name for name in fields if name not in known]:
         raise TypeError(f"JobInfo has no field {', '.join(unknown)}: it has {', '.join(known)}")
     if payload is ...:

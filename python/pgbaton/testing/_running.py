@@ -14,7 +14,16 @@ from pgbaton._runtime.batches import Batch, group_of, jobs_per_slot, list_size
 from pgbaton._runtime.calling import outcome_without_call, run_async, run_sync
 from pgbaton._runtime.culprits import may_share_retry
 from pgbaton._runtime.hooks import Around, Failure, Surrounding
-from pgbaton._runtime.outcomes import Completed, Failed, Outcome, Released, Retry, Stopped
+from pgbaton._runtime.outcomes import (
+    Completed,
+    Failed,
+    Outcome,
+    Released,
+    Retry,
+    Stopped,
+    Unstarted,
+)
+from pgbaton._runtime.pauses import Pauses
 from pgbaton._runtime.reporter import REFUSALS
 from pgbaton._runtime.reports import count_of, failure_instead, report_of
 from pgbaton._runtime.running import FIELDS, Run, RunningJob
@@ -134,11 +143,18 @@ class Running:
             run.apply_verdict(started.verdict)
             if (outcome := outcome_without_call(run)) is not None:
                 outcomes[run] = outcome
-        for call in calls_of([run for run in runs if run not in outcomes]):
+        pauses = Pauses()
+        paused = pauses.watch()
+        for planned in calls_of([run for run in runs if run not in outcomes]):
+            outcomes.update({run: Unstarted() for run in planned if paused.cover(run.job)})
+            if not (call := [run for run in planned if run not in outcomes]):
+                continue
             if call[0].handler.max_size is None:
                 outcomes[call[0]] = call[0].conclude(await self._attempt(call[0]))
             else:
                 outcomes.update(await self._call_list(call))
+            for run in call:
+                pauses.note(run.job, outcomes[run])
         answers: dict[Run, ReportedJob] = {}
         if len(runs) > 1:  # in one call, so that a failed list comes back whole
             with suppress(*REFUSALS):
@@ -212,6 +228,8 @@ class Running:
             kinds = {"lease_lost": LeaseLost, "not_found": UnknownJob}
             message = f"the outcome of job {run.job.id} was refused: {answer.verdict}"
             raise kinds.get(answer.verdict, InvalidState)(message)
+        if isinstance(outcome, Unstarted):
+            return None
         kind = count_of(outcome, answer.state)
         getattr(self._ran, kind, self._ran.released).append(run.job.id)
         if not isinstance(outcome, Failed) or kind == "stopped":

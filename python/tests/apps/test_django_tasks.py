@@ -41,6 +41,17 @@ def test_enqueue_and_get_result(shop: Shop) -> None:
     assert job.payload == {"args": [2], "kwargs": {"b": 3}}
 
 
+def test_a_task_names_its_tenant(shop: Shop) -> None:
+    from shop.tasks import add
+
+    from pgbaton.django.tasks import task
+
+    own = task(tenant=lambda a: a, tags=["x"])(add.func)
+    results = own.enqueue(2), own.using(tenant="acme").enqueue(2)
+    jobs = [Client(connection=shop).get_job(int(result.id)) for result in results]
+    assert [job.tags for job in jobs] == [["tenant:2", "x"], ["tenant:acme", "x"]]
+
+
 def test_enqueue_without_blocking(shop: Shop) -> None:
     from shop.tasks import add_async
 

@@ -32,6 +32,7 @@ SIGNATURES = """
     from pg_catalog.pg_proc as p
     where p.pronamespace = 'pgbaton'::regnamespace
 """
+AS_TAGS = {name: ["tenant"] for name in ("enqueue_job", "enqueue_batch", "publish")}
 OTHER_MAJORS = {b.major: b for b in find_bindirs() if b.major != default_bindir().major}
 
 
@@ -99,7 +100,9 @@ def vars_of(kind: type) -> dict[str, Callable[..., Any]]:
 
 
 def parameters_of(method: Callable[..., Any]) -> dict[str, inspect.Parameter]:
-    return {n: p for n, p in inspect.signature(method).parameters.items() if n != "self"}
+    """Those that are sent under their own name."""
+    own = ["self", *AS_TAGS.get(method.__name__, [])]
+    return {n: p for n, p in inspect.signature(method).parameters.items() if n not in own}
 
 
 def test_every_public_function_is_a_method_and_there_are_no_others(
@@ -130,7 +133,7 @@ def test_docstrings_name_every_parameter_with_its_default(functions: dict[str, F
         described = dict(
             re.findall(r"^    (\w+) \(\S.*?\): (.*?)(?=^    \w+ \(|^$|\Z)", doc, re.M | re.S)
         )
-        assert list(described) == functions[name].parameters, name
+        assert list(described) == functions[name].parameters + AS_TAGS.get(name, []), name
         for parameter, default in functions[name].defaults.items():
             spoken = {
                 "00:00:01": "1 second",

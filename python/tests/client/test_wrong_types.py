@@ -51,6 +51,7 @@ WRONG_FIELDS: dict[str, Any] = {
     "singleton_key": b"a",
     "job_type": NOW,
     "tags": [b"a"],
+    "tenant": 5,
     "run_at": "2030-01-01",
     "delay": 5,
     "max_attempts": 5.0,

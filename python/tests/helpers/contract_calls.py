@@ -85,6 +85,27 @@ def make_queues(client: Client) -> None:
     client.resume_queue("mail")
     client.set_setting("key_warning", "off", queue="mail")
     assert not client.ignores_keys("mail")
+    limit_tenants(client)
+
+
+def limit_tenants(client: Client) -> None:
+    client.create_queue("fair")
+    assert client.get_tenant_mode("fair").ignores_tenants
+    client.set_tenant_mode("fair", enabled=True)
+    client.set_tenant_limits("fair", max_running=3)
+    client.set_tenant_limits("fair", "b", rate_count=5, rate_interval="1 minute")
+    mode = client.get_tenant_mode("fair")
+    assert (mode.has_tenants, mode.max_running, mode.paused_until) == (True, 3, None)
+    client.pause_tenant("fair", "b", timedelta(hours=1))
+    [tenant] = client.list_tenants("fair", after="a", max_rows=1)
+    assert (tenant.name, tenant.held_by, tenant.rate_interval) == (
+        "b",
+        "pause",
+        timedelta(minutes=1),
+    )
+    client.resume_tenant("fair", "b")
+    assert [one.paused_until for one in client.list_tenants("fair", tenant="b")] == [None]
+    client.drop_queue("fair")
 
 
 LATER = datetime(2126, 1, 2, 3, 4, 5, 678901, timezone(timedelta(hours=5, minutes=30)))

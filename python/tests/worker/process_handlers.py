@@ -12,7 +12,7 @@ from contextvars import ContextVar
 from types import ModuleType
 from typing import Any
 
-from pgbaton import Fail, RunningJob
+from pgbaton import Fail, RunningJob, Snooze
 
 KNOWN: ContextVar[int | None] = ContextVar("known")
 
@@ -78,3 +78,9 @@ def signal_programs(job):
     forked.terminate()
     forked.join()
     return [*codes, forked.exitcode]
+
+
+def pause_if_asked(job):
+    if job.payload:
+        raise Snooze("1 hour", pause=job.payload)
+    return job.tenant

@@ -17,6 +17,7 @@ from pgbaton._client.aio.operator import OperatorCalls
 from pgbaton._client.aio.producer import ProducerCalls
 from pgbaton._client.aio.queue import QueueCalls
 from pgbaton._client.aio.streams import Streams  # async only
+from pgbaton._client.aio.tenants import TenantCalls
 from pgbaton._client.aio.worker import WorkerCalls
 from pgbaton._connection.policy import Dsn, is_dsn_function
 from pgbaton._serde.arguments import argument, text
@@ -36,6 +37,7 @@ class AsyncClient(
     OperatorCalls,
     MonitorCalls,
     InsightCalls,
+    TenantCalls,
 ):
     """Calls pgbaton in one database.
 

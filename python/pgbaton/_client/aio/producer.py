@@ -28,6 +28,7 @@ from pgbaton._serde.arguments import (
     key_paths,
     text,
     texts,
+    with_tenant,
 )
 from pgbaton.models import EnqueueOutcome, JobOutcome, SubscriptionInfo
 
@@ -57,6 +58,8 @@ class ProducerCalls(OutcomeCalls):
         on_failed: str | None = None,
         debounce: Interval | None = None,
         max_wait: Interval | None = None,
+        *,
+        tenant: str | None = None,
     ) -> int:
         """Adds a job. It becomes visible when the transaction commits.
 
@@ -98,6 +101,8 @@ class ProducerCalls(OutcomeCalls):
                 replaced it for this long; default none.
             max_wait (timedelta): with debounce: the longest delay after the first of these jobs;
                 must exceed debounce. Default: there is no such limit.
+            tenant (str): whose job it is, in a queue whose tenants take turns; up to 248 bytes.
+                Stored as the tag `tenant:NAME`. Default none.
 
         Returns:
             int: the job's id. Ids do not imply an order.
@@ -123,7 +128,7 @@ class ProducerCalls(OutcomeCalls):
             priority=integer(priority),
             singleton_key=text(singleton_key),
             job_type=text(job_type),
-            tags=texts(tags),
+            tags=texts(with_tenant(tags, tenant)),
             run_at=instant(run_at),
             delay=interval(delay),
             max_attempts=integer(max_attempts),
@@ -180,6 +185,8 @@ class ProducerCalls(OutcomeCalls):
         tags: Iterable[str] | None = None,
         run_at: datetime | None = None,
         headers: Mapping[str, str] | None = None,
+        *,
+        tenant: str | None = None,
     ) -> list[int]:
         """Adds many jobs with the same options, by the fast path; all or nothing.
 
@@ -194,6 +201,7 @@ class ProducerCalls(OutcomeCalls):
             run_at (datetime): the earliest start, an aware datetime; default at once.
             headers (Mapping[str, str]): strings stored with each job, up to 4 kB; the current
                 OpenTelemetry span adds its trace context. Default none.
+            tenant (str): for all jobs; default none.
 
         Returns:
             list[int]: ids in input order.
@@ -217,7 +225,7 @@ class ProducerCalls(OutcomeCalls):
             singleton_keys=texts(singleton_keys),
             priority=integer(priority),
             job_type=text(job_type),
-            tags=texts(tags),
+            tags=texts(with_tenant(tags, tenant)),
             run_at=instant(run_at),
             headers=header_texts(outgoing(headers)),
         )
@@ -233,6 +241,8 @@ class ProducerCalls(OutcomeCalls):
         run_at: datetime | None = None,
         delay: Interval | None = None,
         headers: Mapping[str, str] | None = None,
+        *,
+        tenant: str | None = None,
     ) -> list[int]:
         """Adds a job to each queue that is subscribed to a topic, in one transaction.
 
@@ -251,6 +261,7 @@ class ProducerCalls(OutcomeCalls):
                 none.
             headers (Mapping[str, str]): strings stored with each job, up to 4 kB; the current
                 OpenTelemetry span adds its trace context. Default none.
+            tenant (str): for all jobs; default none.
 
         Returns:
             list[int]: ids of the jobs; empty when no queue is subscribed.
@@ -271,7 +282,7 @@ class ProducerCalls(OutcomeCalls):
             singleton_key=text(singleton_key),
             priority=integer(priority),
             job_type=text(job_type),
-            tags=texts(tags),
+            tags=texts(with_tenant(tags, tenant)),
             run_at=instant(run_at),
             delay=interval(delay),
             headers=header_texts(outgoing(headers)),

@@ -16,6 +16,7 @@ from pgbaton._client.sync.monitor import MonitorCalls
 from pgbaton._client.sync.operator import OperatorCalls
 from pgbaton._client.sync.producer import ProducerCalls
 from pgbaton._client.sync.queue import QueueCalls
+from pgbaton._client.sync.tenants import TenantCalls
 from pgbaton._client.sync.worker import WorkerCalls
 from pgbaton._connection.policy import Dsn, is_dsn_function
 from pgbaton._serde.arguments import argument, text
@@ -34,6 +35,7 @@ class Client(
     OperatorCalls,
     MonitorCalls,
     InsightCalls,
+    TenantCalls,
 ):
     """Calls pgbaton in one database.
 

@@ -1,10 +1,11 @@
-// One queue: its counts, charts of its history, busiest keys, workers and settings.
+// One queue: its counts, charts of its history, tenants, busiest keys, workers and settings.
 import { $, counted, duration, el, jobLink, keepRows, keyLink, note, number, rate, setText, setTime, stateBadge, turns } from "./dom.js";
 import { askJson } from "./gateway.js";
 import { timeChart } from "./charts.js";
 import { failingText, offerActions } from "./home.js";
 import { limitWords } from "./limits.js";
 import { groupName } from "./states.js";
+import { resetTenants, showTenants, startTenants, tenantPage } from "./tenants.js";
 
 const REFRESH = 10_000; // milliseconds; samples are a minute apart
 const amount = (value) => value.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 });
@@ -38,6 +39,7 @@ const tileLabel = (states, part) => part ?? groupName(states.split(",")[0]);
 
 export function openQueue(name) {
   queue = name;
+  resetTenants();
   setText($("#queue-title"), `Queue ${name}`);
   $("#queue-body").hidden = true;
   $("#queue-counts").replaceChildren(...COUNTS.map(([state, , part]) => el(
@@ -76,10 +78,11 @@ export async function loadQueue() {
   const isLast = turn();
   loadedAt = performance.now();
   try {
-    const found = await askJson(`ui/queues/${encodeURIComponent(queue)}/overview?period=${period}`);
+    const found = await askJson(`ui/queues/${encodeURIComponent(queue)}/overview?${new URLSearchParams({ period, ...tenantPage() })}`);
     if (!isLast()) return;
     note($("#queue"), found.history.length < 2 ? "The charts fill as maintenance takes a sample every minute." : "");
     $("#queue-body").hidden = false;
+    showTenants(queue, found.tenants);
     showKeys(found.keys);
     showWorkers(found.workers);
     showSettings(found.settings);
@@ -133,6 +136,7 @@ function showSettings(settings) {
 }
 
 export function startQueue() {
+  startTenants(loadQueue);
   charts = CHARTS.map((chart) => timeChart($("#queue-charts"), chart));
   $("#queue-period").addEventListener("click", ({ target }) => {
     if (!target.value) return;

@@ -96,6 +96,7 @@ def enqueue(
     priority: int | ColumnOrName | None = None,
     job_type: ColumnOrName | None = None,
     tags: Sequence[str] | ColumnOrName | None = None,
+    tenant: ColumnOrName | None = None,
     run_at: ColumnOrName | None = None,
     dedup: ColumnOrName | Sequence[ColumnOrName] | None = None,
     after: Sequence[int] | ColumnOrName | None = None,
@@ -125,6 +126,8 @@ def enqueue(
         priority (int | Column | str): one for all or a column of whole numbers; default 100.
         job_type (Column | str): a column of text; default "".
         tags (list[str] | Column | str): the same for all, or a column of array<string>.
+        tenant (Column | str): a column that names each row's tenant, or `lit("acme")` for all. A
+            null is no tenant.
         run_at (Column | str): a column of timestamps before which the jobs do not run; null is at
             once.
         dedup (Column | str | list): the dedup_id, made like the key; a row whose id already exists
@@ -169,7 +172,7 @@ def enqueue(
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
     wanted = Wanted(
-        payload, key, order_by, priority, job_type, tags, run_at, dedup, after, on_failed
+        payload, key, order_by, priority, job_type, tags, run_at, dedup, after, on_failed, tenant
     )
     aside = _aside_options(on_bad_rows, bad_rows_queue, bad_rows_table)
     options = {"queue": queue, "commit": commit, **aside}
@@ -187,6 +190,7 @@ def foreach_batch(
     priority: int | ColumnOrName | None = None,
     job_type: ColumnOrName | None = None,
     tags: Sequence[str] | ColumnOrName | None = None,
+    tenant: ColumnOrName | None = None,
     run_at: ColumnOrName | None = None,
     dedup: ColumnOrName | Sequence[ColumnOrName] | None = None,
     after: Sequence[int] | ColumnOrName | None = None,
@@ -217,7 +221,7 @@ def foreach_batch(
             what `enqueue` raises, and then Spark stops the stream.
     """
     wanted = Wanted(
-        payload, key, order_by, priority, job_type, tags, run_at, dedup, after, on_failed
+        payload, key, order_by, priority, job_type, tags, run_at, dedup, after, on_failed, tenant
     )
     aside = _aside_options(on_bad_rows, bad_rows_queue, bad_rows_table)
     options = {"queue": queue, "on_changed_batch": on_changed_batch, "commit": commit, **aside}
@@ -249,7 +253,7 @@ def _enqueue(
     spark, queue, jobs = df.sparkSession, options["queue"], job_rows(df, wanted)
     shuffle = any(given is not None for given in (wanted.key, wanted.dedup, run_id))
     run_id = str(uuid.uuid4() if run_id is None else run_id)
-    writes = _prepare(dsn, options, jobs, run_id)
+    writes = _prepare(dsn, options, jobs, run_id, wanted.tenant is not None)
     origins = _origins(spark, writes, is_micro_batch)
     method = _choose_method(spark, writes, method)
 
@@ -301,10 +305,12 @@ def _commit_slices(commits: list[Commit], cuts: list[Counts]) -> list[Counts]:
 
 
 def _prepare(
-    dsn: str | Sequence[str], options: dict[str, str], jobs: JobRows, run_id: str
+    dsn: str | Sequence[str], options: dict[str, str], jobs: JobRows, run_id: str, has_tenants: bool
 ) -> list[Write]:
     writes = [
-        Write.prepare(Target.resolve(each), options, jobs.names, run_id, str(uuid.uuid4()))
+        Write.prepare(
+            Target.resolve(each), options, jobs.names, run_id, str(uuid.uuid4()), has_tenants
+        )
         for each in _databases.listed(dsn)
     ]
     if "singleton_key" not in jobs.names and any(write.requires_key for write in writes):

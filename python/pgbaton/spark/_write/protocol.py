@@ -15,7 +15,7 @@ from typing import Any
 
 import psycopg
 
-from pgbaton._util import ignored_keys
+from pgbaton._util import ignored_keys, ignored_tenants
 from pgbaton.spark import _options
 from pgbaton.spark._compat import WriterCommitMessage
 from pgbaton.spark._dsn import Target
@@ -70,6 +70,7 @@ class Write:
         columns: Sequence[str],
         run_id: str,
         write_id: str | None = None,
+        has_tenants: bool = False,
     ) -> Write:
         """Raises the errors that do not depend on any row."""
         queue = options["queue"]
@@ -77,6 +78,8 @@ class Write:
             [(requires_key,)] = connection.execute("select pgbaton.requires_key(%s)", [queue])
             if "singleton_key" in columns:
                 ignored_keys.warn_once(connection, queue, logging.getLogger("pgbaton.spark"))
+            if has_tenants:
+                ignored_tenants.warn_once(connection, queue, logging.getLogger("pgbaton.spark"))
             aside = _aside_place(options, connection)
             if LABELS.isdisjoint(columns):
                 # Creates the default lane up front, so that the tasks do not each create one.

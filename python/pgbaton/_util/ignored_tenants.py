@@ -1,0 +1,41 @@
+"""The warning about tenants in a queue that has not opted in."""
+
+from __future__ import annotations
+
+import logging
+import shlex
+from typing import Any
+
+import psycopg
+
+_asked: set[tuple[object, ...]] = set()
+
+
+def warning(queue: str) -> str:
+    name = f"-- {shlex.quote(queue)}" if queue.startswith("-") else shlex.quote(queue)
+    return (
+        f"queue {queue} ignores tenants, so they take no turns and cannot be paused."
+        f" To change that for new jobs, run `pgbaton queue tenants --on {name}`; if its tenant"
+        f" tags are only labels, run `pgbaton queue tenants --off {name}`"
+    )
+
+
+def are_ignored(connection: psycopg.Connection[Any], queue: str) -> bool:
+    """False if the database cannot tell, as before an upgrade. A transaction stays usable."""
+    try:
+        with connection.transaction():
+            [(answer,)] = connection.execute(
+                "select ignores_tenants from pgbaton.get_tenant_mode(%s)", [queue]
+            )
+    except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
+        return False
+    return bool(answer)
+
+
+def warn_once(connection: psycopg.Connection[Any], queue: str, log: logging.Logger) -> None:
+    """Asks once in each process for each database and queue."""
+    info = connection.info
+    if (place := (info.host, info.port, info.dbname, queue)) not in _asked:
+        _asked.add(place)
+        if are_ignored(connection, queue):
+            log.warning("%s", warning(queue))

@@ -1,0 +1,109 @@
+"""`pgbaton queue tenants` and `enqueue --tenant`."""
+
+import re
+import shlex
+
+import pytest
+
+from pgbaton import JobReport, _assemble
+
+TENANTS = ("queue", "tenants", "mail")
+
+
+def commands_in(text):
+    return [shlex.split(command) for command in re.findall("`pgbaton ([^`]*)`", text)]
+
+
+def test_tenants_are_listed_in_pages_with_their_limits(run, client):
+    run.out(*TENANTS, "--on", "--max-running", 2)
+    run.out(*TENANTS, "a", "--rate", 60, "--per", "1 minute", "--pause", "1 hour")
+    run.out(
+        "enqueue", "mail", "--tenant", "b", "--jobs", "--lines", "-", input='{"tenant":"a"}\n{}'
+    )
+    first = run(*TENANTS, "--limit", 1)
+    assert re.search(r"\na +1 +1 +0 +60 in 1m \(own\) +pause +in \d", first.stdout)
+    assert "--after" in first.stderr
+    assert "default limits: 2 at once" in first.stderr
+    assert [row["name"] for row in run.json(*TENANTS, "--after", "a")["tenants"]] == ["b"]
+    run.out(*TENANTS, "a", "--clear-limits", "--resume")
+    [row] = run.json(*TENANTS, "a")["tenants"]
+    assert (row["max_running"], row["rate_count"], row["paused_until"]) == (2, None, None)
+
+
+@pytest.mark.slow
+def test_the_commands_of_the_guide(run, client):
+    client.create_fifo_queue("events")
+    page = (_assemble.source_root() / "docs" / "tenants.md").read_text("utf-8")
+    [block] = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
+    for line in block.splitlines():
+        said = run.out(*shlex.split(line, comments=True)[1:])
+    assert "600 in 1m (own)" in said
+
+
+@pytest.mark.parametrize(
+    ("words", "said"),
+    [
+        (["--resume"], "need a TENANT"),
+        (["a", "--off"], "whole queue"),
+        (["a", "--pause", "1h", "--resume"], "either"),
+        (["--max-running", 1, "--clear-limits"], "either"),
+        (["--on", "--max-running", 0], "max_running"),
+        (["a", "--pause", "1h"], "`pgbaton queue tenants --on"),
+    ],
+)
+def test_a_mistake_changes_nothing(run, client, words, said):
+    refused = run(*TENANTS, *words)
+    assert refused.exit_code != 0
+    assert said in refused.stderr
+    assert not client.get_tenant_mode("mail").has_tenants
+
+
+def test_a_bad_name_is_refused_with_its_line(run, client):
+    assert "tenant: the name '' has 0 bytes" in run("enqueue", "mail", "--tenant", "").stderr
+    refused = run("enqueue", "mail", "--jobs", "--lines", "-", input='{}\n{"tenant": ""}')
+    assert re.search("line 2: .*tenant: the name", refused.stderr)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("remedy", [0, 1], ids=["on", "silence"])
+def test_ignored_tenants_are_noted_until_a_named_command_is_run(run, client, remedy):
+    def named():
+        enqueue = ("enqueue", "mail", "--tenant", "a")
+        done = run(*enqueue), run(*enqueue, "--lines", "-", input="{}"), run("doctor", "--json")
+        return [commands_in(one.stderr) for one in done]
+
+    of_one, of_file, of_doctor = named()
+    assert of_one == of_file == of_doctor
+    run.out(*of_one[remedy])
+    assert named() == [[], [], []]
+
+
+@pytest.mark.parametrize("name", ["it's", "-x"])
+def test_why_names_the_command_that_ends_a_pause(run, client, name):
+    client.set_tenant_mode("mail")
+    job = client.enqueue_job("mail", tenant=name)
+    client.pause_tenant("mail", name, "1 hour")
+    [resume] = commands_in(run.out("job", "why", job))
+    run.out(*resume)
+    assert len(client.claim_job_batch("w")) == 1
+
+
+def test_a_paused_queue_is_shown(run, client):
+    client.enqueue_job("mail")
+    [job] = client.claim_job_batch("w")
+    report = JobReport(job.id, job.lease_token, "deferred", run_in="1 hour", pause="queue")
+    client.report_and_claim([report])
+    assert "paused the whole queue, which resumes in" in run(*TENANTS).stderr
+
+
+@pytest.mark.slow
+def test_a_name_stays_text_and_is_in_no_metric(run, client):
+    name = "[bold]acme\x1b[31m\r\nforged"
+    client.set_tenant_mode("mail")
+    client.enqueue_job("mail", tenant=name)
+    for said in (run(*TENANTS, name, "--pause", "1h").stderr, run.out(*TENANTS)):
+        assert "[bold]acme" in said
+        assert not re.search("[\x1b\r]|\nforged", said)
+    metrics = run.out("metrics", "--once")
+    assert 'queue="mail"' in metrics
+    assert "acme" not in metrics

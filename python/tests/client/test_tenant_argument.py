@@ -1,0 +1,69 @@
+"""`tenant=` becomes a tag, in the client and in tasks, and changes nothing else."""
+
+import pytest
+
+from pgbaton import BadArguments, Client, Worker, task
+
+WAYS = {
+    "enqueue_job": lambda client, **given: client.enqueue_job("mail", **given),
+    "enqueue_jobs": lambda client, **given: client.enqueue_jobs("mail", [given]),
+    "enqueue_batch": lambda client, **given: client.enqueue_batch("mail", [1], **given),
+    "publish": lambda client, **given: client.publish("news", 1, **given),
+    "task": lambda client, **given: task("mail", **given)(lambda: None).enqueue(client),
+    "using": lambda client, **given: task("mail")(lambda: None).using(**given).enqueue(client),
+}
+
+
+def test_each_way_stores_the_name_as_it_is(conn):
+    client = Client(connection=conn)
+    client.create_queue("mail")
+    client.set_tenant_mode("mail")
+    client.subscribe("mail", "news")
+    names, tags = [' a,"b"\\{}', "tenant:x", "ü" * 124], ["z"]
+    for enqueue in WAYS.values():
+        for name in (*names, None):
+            enqueue(client, tags=tags, tenant=name)
+    assert tags == ["z"]
+    backlogs = {tenant.name: tenant.backlog for tenant in client.list_tenants("mail")}
+    assert backlogs == dict.fromkeys([*names, "default"], len(WAYS))
+    jobs = client.claim_job_batch("w", tags=tags, batch_size=100)
+    assert {job.tenant for job in jobs} == {*names, None}
+    assert all(client.get_job(job.id).tenant == job.tenant for job in jobs)
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_a_bad_name_is_refused_before_anything_is_sent(way):
+    for given, error, said in (
+        ({"tenant": ""}, ValueError, "0 bytes: pass one of 1 to 248"),
+        ({"tenant": "ü" * 125}, ValueError, "250 bytes"),
+        ({"tenant": "a\0"}, ValueError, "NUL"),
+        ({"tenant": 7}, TypeError, "pass a str"),
+        ({"tenant": "a", "tags": ["tenant:b"]}, ValueError, "contradicts the tag 'tenant:b'"),
+    ):
+        with pytest.raises(error, match=f"tenant: .*{said}"):
+            WAYS[way](Client("host=/nowhere"), **given)
+
+
+def test_a_parameter_called_tenant_stays_an_argument():
+    send = task("mail", "send")(lambda tenant: None)
+    assert send.job(tenant="a") == {"payload": {"tenant": "a"}, "job_type": "send"}
+
+
+def test_a_task_computes_its_tenant():
+    send = task("mail", "send", tenant=lambda tenant: tenant)(lambda tenant=7: None)
+    assert send.using(tenant="b").job(tenant="a")["tags"] == ["tenant:b"]
+    assert send.using(tags=["x"]).job()["tags"] == ["x", "tenant:7"]
+    assert "tags" not in send.job(None)
+    with pytest.raises(BadArguments, match=r"the tenant of send is 1\.5"):
+        send.job(1.5)
+    with pytest.raises(TypeError, match=r"the tenant of send is made of \['shop'\]"):
+        send.using(tenant=lambda shop: shop)
+
+
+@pytest.mark.slow
+def test_a_periodic_task_has_its_tenant(dsn):
+    worker = Worker(dsn, create_queues=True)
+    worker.add(task("mail", "digest", tenant="a", schedule="@yearly")(lambda: None))
+    worker.run(burst=True)
+    with Client(dsn) as client:
+        assert client.get_job(client.run_schedule("mail/digest")).tenant == "a"

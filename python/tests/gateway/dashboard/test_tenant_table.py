@@ -1,0 +1,41 @@
+"""The tenants on a queue's page, in Chromium."""
+
+import pytest
+from browser import row
+from playwright.sync_api import expect
+
+from pgbaton import JobReport
+
+pytestmark = pytest.mark.slow
+
+MARKUP = "<img src=x onerror=window.pwned=1>"
+
+
+def test_tenants_are_shown_in_pages(page, client, queue):
+    client.set_tenant_mode(queue)
+    names = [MARKUP, *(f"shop & {n:02}" for n in range(21))]
+    client.enqueue_jobs(queue, [{"tenant": name} for name in names])
+    client.set_tenant_limits(queue, MARKUP, 2, 60, "1 minute")
+    client.pause_tenant(queue, MARKUP, "1 hour")
+    row(page, "queues", queue).get_by_role("link", name=queue).click()
+    view = page.locator("#queue-tenants")
+    expect(view.locator("tbody th")).to_have_text(names[:20])
+    expect(view.locator("tbody tr").first.locator("td")).to_contain_text(
+        ["1", "1", "0", "2 at once · 60 in 1 min (own)", "paused, resumes in"]
+    )
+    view.get_by_role("button", name="Next").click()
+    expect(view.locator("tbody th")).to_have_text(names[20:])
+    expect(view.get_by_role("button", name="Next")).to_be_disabled()
+    view.get_by_role("button", name="Previous").click()
+    expect(view.locator("tbody th")).to_have_text(names[:20])
+
+
+def test_a_queue_without_tenants_shows_only_its_own_pause(page, client, queue):
+    client.enqueue_batch(queue, [1, 2])
+    [job] = client.claim_job_batch("w", [queue], batch_size=1)
+    report = JobReport(job.id, job.lease_token, "deferred", run_in="1 hour", pause="queue")
+    client.report_and_claim([report])
+    row(page, "queues", queue).get_by_role("link", name=queue).click()
+    expect(page.get_by_text("A handler has paused this queue. It resumes in")).to_be_visible()
+    expect(page.locator("#queue-tenants")).to_be_hidden()
+    client.resume_queue(queue)
