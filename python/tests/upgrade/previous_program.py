@@ -202,6 +202,33 @@ async def tasks(client, dsn):
     ]
 
 
+async def tenants(client, dsn):
+    """A worker that knows nothing of tenants serves them in turn, and heeds their pauses."""
+    client.create_fifo_queue("orders", retry_delay="0")
+    worker, seen = Worker(dsn), []
+
+    @worker.handler("orders")
+    async def send(job):
+        if (job.payload, job.attempt) == (7, 1):
+            raise ConnectionError
+        seen.append((job.singleton_key, job.payload))
+
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        conn.execute("select pgbaton.set_tenant_mode('orders')")
+        conn.execute("select pgbaton.pause_tenant('orders', 'paused', '1 hour')")
+        keys = [f"big {n % 150}" for n in range(300)]
+        client.enqueue_batch("orders", range(300), keys, tags=["tenant:big"])
+        for name in ("paused", "small"):
+            client.enqueue_job("orders", 0, singleton_key=name, tags=[f"tenant:{name}"])
+        async with running(worker):
+            await until(lambda: len(seen) >= 301)
+            assert ("small", 0) in seen[:20]
+            assert ("paused", 0) not in seen
+            conn.execute("select pgbaton.resume_tenant('orders', 'paused')")
+            await until(lambda: ("paused", 0) in seen)
+    assert sorted(seen, key=lambda one: one[0]) == sorted(set(seen))
+
+
 if __name__ == "__main__":
     with Client(sys.argv[2]) as previous:
         asyncio.run(globals()[sys.argv[1]](previous, sys.argv[2]))

@@ -24,6 +24,7 @@ SCENARIOS = [
     "cancellation",
     "wake_ups",
     "tasks",
+    "tenants",
 ]
 
 

@@ -24,6 +24,7 @@ from worker_matrix.modes import MAX_WAIT, Mode
 
 KEYS, JOBS_OF_KEY = 100, 6
 """The size of one round of jobs."""
+TENANTS = 5
 DUE = datetime(2020, 1, 1, tzinfo=UTC)
 """The run_at of the jobs of a round."""
 PATIENCE, MOST_PATIENCE = 90, 300
@@ -55,6 +56,10 @@ class Case:
             retry_delay=timedelta(seconds=1),
             retry_backoff=False,
         )
+        self._tenants: list[dict[str, str]] = [{}]
+        if mode.tenant_limits is not None:
+            self.use_tenants()
+            self.client.set_tenant_limits("orders", **mode.tenant_limits)
 
     def close(self) -> None:
         for process in self._workers.values():
@@ -108,16 +113,23 @@ class Case:
 
     # Jobs
 
+    def use_tenants(self) -> None:
+        """From now on, the keys of a round are divided among tenants."""
+        self.client.set_tenant_mode("orders")
+        self._tenants = [{"tenant": f"tenant {n}"} for n in range(TENANTS)]
+
     def enqueue(self, keys: int = KEYS, each: int = JOBS_OF_KEY, name: str = "key") -> list[int]:
         """A round of jobs, in one transaction. Returns their ids."""
         ids, types = [], len(self.mode.handlers)
         if self.mode.has_one_key:
             keys, each = 1, keys * each // 3  # fewer, since each job takes a call
         with self.conn.transaction():
-            for index in range(min(types, keys)):
-                own = [f"{name} {n}" for n in range(index, keys, types)] * each
+            shares = types * len(self._tenants)
+            for share in range(min(shares, keys)):
+                own = [f"{name} {n}" for n in range(share, keys, shares)] * each
+                index, tenant = share % types, self._tenants[share // types]
                 ids += self.client.enqueue_batch(
-                    "orders", [None] * len(own), own, job_type=str(index), run_at=DUE
+                    "orders", [None] * len(own), own, job_type=str(index), run_at=DUE, **tenant
                 )
         self.jobs.update(ids)
         self._run_at.update(dict.fromkeys(ids, DUE.timestamp()))

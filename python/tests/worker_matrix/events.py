@@ -13,7 +13,7 @@ from datetime import timedelta
 
 from outages import outage
 
-from worker_matrix.case import KEYS, Case
+from worker_matrix.case import DUE, KEYS, Case
 from worker_matrix.judge import SLACK
 from worker_matrix.modes import LIST_SIZE, PLAIN, Mode
 
@@ -184,6 +184,35 @@ def paused_keys(case):
     case.note("resuming")
     for key in keys:
         case.client.resume_key("orders", key)
+
+
+@event("tenants", "key_batch_lists")
+def handler_pauses_its_tenant(case):
+    case.use_tenants()
+    case.start("first")
+    refused = case.strike("pause the tenant")
+    tenants = {job.tenant for job in refused.jobs}
+
+    def paused():
+        return {one.name for one in case.client.list_tenants("orders") if one.paused_until}
+
+    case.until("the pause", lambda: paused() == tenants)
+    case.log.read()
+    known = len(case.calls())
+    case.enqueue(each=1, name="meanwhile")
+    case.send_lone_job()
+    others = "select from pgbaton.live_jobs where queue = 'orders' and not tags && %s limit 1"
+    tags = [f"tenant:{tenant}" for tenant in tenants]
+    case.until("the other tenants", lambda: not case.conn.execute(others, [tags]).rowcount)
+    # The handlers of the other slots may have started without having reached the log.
+    late = [call for call in case.calls()[known:] if tenants & {job.tenant for job in call.jobs}]
+    assert len(late) < case.mode.capacity, f"{len(late)} calls for a paused tenant"
+    for tenant in tenants:
+        case.client.resume_tenant("orders", tenant)
+    for job in refused.jobs:
+        case.client.reschedule_job("orders", job.id, DUE)
+    case.until_accepted("the jobs, after the pause", case.jobs)
+    assert {job.attempt for call in case.calls() for job in call.jobs} == {1}
 
 
 @event("waiting_lists", applies_to=waits_for_lists)

@@ -22,6 +22,7 @@ class Job:
     run_at: float | None = None
     age: float = 0.0
     """Seconds since its enqueue."""
+    tenant: str | None = None
 
 
 @dataclass

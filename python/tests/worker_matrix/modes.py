@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from typing import Any
 
 from worker_matrix.log import Call
 
@@ -60,6 +61,8 @@ class Mode:
     allowances: tuple[Allowance, ...] = ()
     has_one_key: bool = False
     """Each round of jobs has a single key, which the server hands from job to job."""
+    tenant_limits: Mapping[str, Any] | None = None
+    """Gives the queue tenants, with these limits for each."""
 
     @property
     def capacity(self) -> int:
@@ -85,6 +88,7 @@ SIDE_BY_SIDE = {"three calls at once": lambda call: call.at_once >= 3}
 HELD = {"a claim beyond the capacity": lambda call: call.keys_of_claim > CAPACITY}
 KEY_BATCH = {"three jobs of a key in one claim": lambda call: call.jobs_of_key >= 3}
 BUSY_KEY = {"ten calls in a row for one key": lambda call: call.in_a_row >= 10}
+A_TENANT = {"a job of a tenant": lambda call: call.jobs[0].tenant is not None}
 A_LIST = {"a list of several jobs": lambda call: len(call.jobs) > 1}
 FULL_LIST = {"a full list": lambda call: len(call.jobs) == LIST_SIZE}
 WAITED = {
@@ -116,6 +120,21 @@ MODES = {
             (reserved_jobs(CAPACITY),),
         ),
         Mode("busy_key", {"capacity": CAPACITY}, (THREAD,), BUSY_KEY, has_one_key=True),
+        Mode(
+            "tenants",
+            {"capacity": CAPACITY},
+            (THREAD,),
+            HELD | A_TENANT,
+            (HELD_JOBS,),
+            tenant_limits={},
+        ),
+        Mode(
+            "limited_tenants",
+            {"capacity": CAPACITY},
+            (THREAD,),
+            A_TENANT,
+            tenant_limits={"max_running": 2, "rate_count": 100, "rate_interval": "1 second"},
+        ),
         Mode("lists", {}, (Handler("thread", LIST_SIZE),), FULL_LIST, (WHOLE_LISTS,)),
         Mode("waiting_lists", {}, (WAITING_LIST,), FULL_LIST | WAITED, (WHOLE_LISTS,)),
         Mode(

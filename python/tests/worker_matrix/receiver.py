@@ -19,7 +19,7 @@ from collections import Counter, defaultdict
 from datetime import timedelta
 from pathlib import Path
 
-from pgbaton import Retry
+from pgbaton import Retry, Snooze
 from worker_matrix.log import Call, Job, write
 from worker_matrix.modes import Mode
 
@@ -36,7 +36,7 @@ class Receiver:
     def send(self, jobs) -> None:
         call, state = self._begin(jobs)
         if self._springs_trap(call, state):
-            self._strike(state["trap"])
+            self._strike(state)
         time.sleep(state["seconds"])
         self._answer(call, state)
 
@@ -46,7 +46,7 @@ class Receiver:
             if state["trap"] == "wait":
                 await asyncio.to_thread(self.wait_at_gate)
             else:
-                self._strike(state["trap"])
+                self._strike(state)
         await asyncio.sleep(state["seconds"])
         self._answer(call, state)
 
@@ -97,11 +97,14 @@ class Receiver:
         write(self._folder, "struck", call=call.id)
         return True
 
-    def _strike(self, trap: str) -> None:
+    def _strike(self, state: dict) -> None:
+        trap = state["trap"]
         if trap == "suspend":
             os.kill(self._worker_pid, signal.SIGSTOP)
         elif trap == "keep the GIL":
             self.wait_at_gate(ctypes.PyDLL(None).flock)
+        elif trap == "pause the tenant":
+            state["answer"] = trap
         else:
             self.wait_at_gate()
 
@@ -111,6 +114,8 @@ class Receiver:
             error = ConnectionError("connection refused")
         elif state["answer"] == "429":
             error = Retry("status 429", after=timedelta(seconds=1))
+        elif state["answer"] == "pause the tenant":
+            error = Snooze(timedelta(hours=1), pause="tenant")
         elif any(job.key == state["bad_key"] for job in call.jobs):
             error = ValueError("a job is malformed")
         with self._lock:
@@ -128,4 +133,5 @@ def as_seen(job, now: float) -> Job:
         lease=(job.lease_until - job.claimed_at).total_seconds(),
         run_at=job.run_at and job.run_at.timestamp(),
         age=now - job.created_at.timestamp(),
+        tenant=getattr(job, "tenant", None),  # earlier releases have none
     )
