@@ -64,6 +64,7 @@ nav:
       - deduplication.md
       - workflows.md
       - limits.md
+      - tenants.md
       - testing.md
       - webhooks.md
       - recipes.md

@@ -20,6 +20,7 @@ WITH_OUTPUT = [
     "deduplication.md",
     "workflows.md",
     "limits.md",
+    "tenants.md",
 ]
 DOCS = _assemble.source_root() / "docs"
 EXAMPLE = re.compile(r"```python\n(.*?)```\n(?:```text\n(.*?)```\n)?", re.DOTALL)

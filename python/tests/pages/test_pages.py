@@ -69,6 +69,8 @@ RUN_BY = {
     ("docs/sqlalchemy.md", "sh"): "apps/test_example_apps.py",
     ("docs/tasks.md", "python"): "worker/test_tasks_docs.py",
     ("docs/tasks.md", "sql"): "worker/test_tasks_docs.py",
+    ("docs/tenants.md", "python"): "pages/test_guide_programs.py",
+    ("docs/tenants.md", "sh"): "cli/test_tenant_command.py",
     ("docs/testing.md", "python"): "apps/test_example_apps.py",
     ("docs/troubleshooting.md", "sql"): "pages/test_troubleshooting.py",
     ("docs/limits.md", "sh"): "cli/test_limit_commands.py",
