@@ -8,7 +8,7 @@ where (lane_id < 0) is true;
 alter table pgbaton.queue add column has_tenants boolean not null default false;
 alter table pgbaton.lane add column tenant text collate "C" not null default '', add column ring_id integer;
 drop index pgbaton.lane_labels_idx;
-create index lane_labels_idx on pgbaton.lane (queue_id, tenant, priority, job_type, tags, id);
+create index lane_labels_idx on pgbaton.lane (queue_id, tenant, priority, job_type, tags, abs(id));
 
 create table pgbaton.turn (
     position bigint not null,

@@ -59,7 +59,7 @@ comment on table pgbaton.lane is
 'One row for each combination of queue, priority, job type and tags in use. A worker''s filter selects lanes, and a
 claim takes jobs from them. A row is updated once, when it gets its first watermark, and deleted when it has no jobs
 left. The combination is not unique: transactions that use it first and concurrently each create a lane, so that they
-need not wait. Later enqueues use the lowest id. Duplicates are harmless, since claims order by priority and position.';
+need not wait. Later enqueues use the oldest. Duplicates are harmless, since claims order by priority and position.';
 comment on column pgbaton.lane.id is
 'Lane id. Negative for the lanes of tenants and for their rings, so that other queues skip both without a lookup.';
 comment on column pgbaton.lane.queue_id is 'Its queue.';
@@ -73,8 +73,9 @@ comment on column pgbaton.lane.ring_id is
 'For a tenant''s lane: the ring in which it takes turns. A ring is a lane without jobs, whose labels are those of its
 members without the tenant''s tag. Claims find only rings, so their cost does not depend on the number of tenants.';
 
--- Enqueue: the first lane with a given priority, job type and tags.
-create index lane_labels_idx on pgbaton.lane (queue_id, tenant, priority, job_type, tags, id);
+-- Enqueue: the first lane with a given tenant, priority, job type and tags. Claims: the lanes without a tenant.
+-- With id itself as a column, a lookup by id that was planned for few lanes could read this whole index.
+create index lane_labels_idx on pgbaton.lane (queue_id, tenant, priority, job_type, tags, abs(id));
 
 create table pgbaton.setting (
     queue_id integer not null,

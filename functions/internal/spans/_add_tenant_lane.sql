@@ -20,8 +20,8 @@ begin
     select l.id into v_ring_id
     from pgbaton.lane as l
     where l.queue_id = queue.id and l.tenant = '' and l.priority = _add_tenant_lane.priority
-        and l.job_type = _add_tenant_lane.job_type and l.tags = v_ring_tags and l.id + 0 < 0
-    order by l.id
+        and l.job_type = _add_tenant_lane.job_type and l.tags = v_ring_tags and (l.id < 0) is true
+    order by abs(l.id)
     limit 1;
     if not found then
         v_ring_id := pgbaton._add_lane(queue, priority, job_type, v_ring_tags, is_ring => true);

@@ -14,7 +14,7 @@ begin
     from pgbaton.lane as l
     where l.queue_id = queue.id and l.tenant = v_tenant and l.priority = _lane_id.priority
         and l.job_type = _lane_id.job_type and l.tags = v_tags and (l.id > 0 or l.ring_id is not null)
-    order by l.id
+    order by abs(l.id)
     limit 1;
     if found then
         return v_lane_id;

@@ -263,6 +263,7 @@ def free_run(
     *,
     level: str | None = None,
     with_crashes: bool = True,
+    with_tenants: bool = False,
     keep: Path | None = None,
     install_into: Callable[[str], None] = lambda dsn: install(dsn),
 ) -> Run:
@@ -279,6 +280,9 @@ def free_run(
         try:
             install_into(make_conninfo(server.dsn()))
             make_queues(server.dsn())
+            if with_tenants:
+                add_tenants(server.dsn())
+                (folder / "tenants").touch()
             controller.tell_where()
             controller.start_all()
             until = time.time() + seconds
@@ -299,6 +303,12 @@ def kept_history(folder: Path) -> History:
     """The history that a run left in a folder."""
     jobs = [Job(*row) for row in json.loads((folder / "jobs.json").read_text())]
     return History(read_calls(sorted(folder.glob("*.jsonl"))), jobs)
+
+
+def add_tenants(dsn: str) -> None:
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        conn.execute("select pgbaton.set_tenant_mode(queue) from pgbaton.list_queues()")
+        conn.execute("select pgbaton.set_tenant_limits('gate', null, 3, 8, '0.5 s')")
 
 
 def make_queues(dsn: str) -> None:

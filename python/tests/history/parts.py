@@ -11,7 +11,7 @@ import json
 import random
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, LiteralString
@@ -35,6 +35,11 @@ KEYS[TEMP] = [f"key {n}" for n in range(4)]
 NARROWED = ("block", "standard")
 LEVELS = ["read committed"] * 4 + ["repeatable read"] * 2 + ["serializable"]
 BACKLOG = 1_000  # jobs; producers wait above it
+TENANTS = ("a", "b", "c")
+
+
+def has_tenants(caller: Caller) -> bool:
+    return (caller.folder / "tenants").exists()
 
 
 class Producer:
@@ -43,6 +48,7 @@ class Producer:
     def __init__(self, caller: Caller, dice: random.Random) -> None:
         self.caller, self.dice = caller, dice
         self.made = 0
+        self.tags: Sequence[str] = []  # those of the last jobs()
         self.queues = (*NARROWED, "continue") if caller.user else (*QUEUES, TEMP)
 
     def run(self) -> None:
@@ -56,10 +62,12 @@ class Producer:
             time.sleep(self.dice.uniform(0, 0.03))
 
     def jobs(self, queue: str, most: int, key: str | None = None) -> list[tuple[str, str | None]]:
+        if has_tenants(self.caller):
+            self.tags = [f"tenant:{self.dice.choice(TENANTS)}"]
         found = []
         for _ in range(self.dice.randint(1, most)):
             self.made += 1
-            uid = f"{self.caller.recorder.process}/{self.made}"
+            uid = " ".join([f"{self.caller.recorder.process}/{self.made}", *self.tags])
             found.append((uid, key or self.dice.choice(KEYS[queue])))
         return found
 
@@ -75,8 +83,8 @@ class Producer:
                     "enqueue_job",
                     "select pgbaton.enqueue_job(%s, jsonb_build_object('uid', %s::text),"
                     " singleton_key => %s, delay => make_interval(secs => %s),"
-                    " dedup_id => %s, on_duplicate => %s)",
-                    [queue, uid, key, delay, dedup_id, "skip" if dedup_id else "error"],
+                    " dedup_id => %s, on_duplicate => %s, tags => %s)",
+                    [queue, uid, key, delay, dedup_id, "skip" if dedup_id else "error", self.tags],
                     {"queue": queue, "jobs": [(uid, key)]},
                 )
                 return
@@ -91,8 +99,9 @@ class Producer:
         self.caller.call(
             "enqueue_batch",
             "select pgbaton.enqueue_batch(%s, array(select jsonb_build_object('uid', u.uid)"
-            " from unnest(%s::text[]) with ordinality as u (uid, n) order by u.n), %s)",
-            [queue, [uid for uid, _ in jobs], keys],
+            " from unnest(%s::text[]) with ordinality as u (uid, n) order by u.n), %s,"
+            " tags => %s)",
+            [queue, [uid for uid, _ in jobs], keys, self.tags],
             {"queue": queue, "jobs": jobs},
         )
 
@@ -105,9 +114,10 @@ class Producer:
         self.caller.call(
             "enqueue_jobs",
             "select pgbaton.enqueue_jobs(%s, (select jsonb_agg(jsonb_build_object('payload',"
-            " jsonb_build_object('uid', u.uid), 'singleton_key', u.key) order by u.n)"
+            " jsonb_build_object('uid', u.uid), 'singleton_key', u.key, 'tags', %s::text[])"
+            " order by u.n)"
             " from unnest(%s::text[], %s::text[]) with ordinality as u (uid, key, n)))",
-            [queue, [uid for uid, _ in jobs], [key for _, key in jobs]],
+            [queue, self.tags, [uid for uid, _ in jobs], [key for _, key in jobs]],
             {"queue": queue, "jobs": jobs},
         )
 
@@ -466,6 +476,8 @@ class Keeper:
         steps = [self.make, self.drop, self.order, self.change, self.pause, self.limit]
         while not self.caller.is_over():
             with suppress(Lost, Refused):
+                if has_tenants(self.caller):
+                    self.dice.choice([self.pause_tenant, self.limit_tenants])()
                 self.dice.choices(steps, [3, 1, 4, 3, 1, 2])[0]()
             time.sleep(self.dice.uniform(0, 0.4))
         for step in (self.resume, self.make, self.open):
@@ -507,6 +519,17 @@ class Keeper:
 
     def open(self) -> None:
         self.about("set_queue_limits", "%s")
+
+    def pause_tenant(self) -> None:
+        queue, tenant = self.dice.choice(QUEUES), self.dice.choice(TENANTS)
+        self.about("pause_tenant", f"%s, '{tenant}', '0.5 s'", queue)
+        time.sleep(self.dice.uniform(0, 0.3))
+        if self.dice.random() < 0.5:
+            self.about("resume_tenant", f"%s, '{tenant}'", queue)
+
+    def limit_tenants(self) -> None:
+        self.about("set_tenant_mode", f"%s, {self.dice.choice(['true', 'true', 'false'])}")
+        self.about("set_tenant_limits", self.dice.choice(["%s", "%s, null, 3"]), "continue")
 
     def pause(self) -> None:
         self.about("pause_queue", "%s", "standard")

@@ -10,7 +10,7 @@ pytestmark = pytest.mark.slow
 
 
 # These act on every key of the queue.
-WHOLE_QUEUE = {"drop_queue", "set_fifo_mode", "set_queue_limits"}
+WHOLE_QUEUE = {"drop_queue", "set_fifo_mode", "set_queue_limits", "set_tenant_limits"}
 # Their hash is that of the scene's keys "idle" and "run".
 OTHER_KEYS = """
     select min(k) from (select 'other ' || n from generate_series(1, 2000) as n) as o (k)
@@ -39,11 +39,12 @@ def work_on(other, keys):
         ),
     ],
 )
-def test_an_open_call_delays_no_other_key(db, open_session, sound, policy):
+@pytest.mark.parametrize("tenants", ["", "tenants"])
+def test_an_open_call_delays_no_other_key(db, open_session, sound, policy, tenants):
     holder, other = open_session(), open_session()
     other.never_waits()
     db.conn.execute(SCENE.replace("public.", "pg_temp."))
-    scene = db.one("select pg_temp.scene('q', %s, true)", policy)
+    scene = db.one("select pg_temp.scene('q', %s, true, %s)", policy, tenants)
     keys = [key for (key,) in db.rows(OTHER_KEYS)]
     assert len(keys) == 2
     db.rows("select pgbaton.run_maintenance()")  # creating partitions locks whole tables
@@ -63,5 +64,8 @@ def test_an_open_call_delays_no_other_key(db, open_session, sound, policy):
                     pytest.fail(f"during {function} {way}: {error}")
             holder.rollback()
     refused = RECIPES.keys() - WHOLE_QUEUE - held
-    assert policy != "fifo" or refused == {"create_queue", "create_fifo_queue"}  # it exists
+    expected = {"create_queue", "create_fifo_queue"}  # it exists
+    if not tenants:
+        expected |= {"pause_tenant", "resume_tenant"}
+    assert policy != "fifo" or refused == expected
     sound()

@@ -77,9 +77,12 @@ class Matrix:
         if self.number % 50 == 0:
             self.db.rows("vacuum (truncate false)")
         self.number += 1
+        policy, _, tenants = policy.partition(" with ")
         name, _, rule = policy.partition(" ")
         queue = f"q{self.number}"
-        return self.db.one("select public.scene(%s, %s, %s)", queue, name, rule != "continue")
+        return self.db.one(
+            "select public.scene(%s, %s, %s, %s)", queue, name, rule != "continue", tenants
+        )
 
     def run(
         self,
@@ -231,6 +234,23 @@ def test_a_sample_of_all_pairs(matrix: Matrix) -> None:
     chosen = seeded("pairs").sample(cells(MODES, POLICIES), 24)
     older = seeded("triples").sample(cells(MODES[:2], POLICIES), 12)
     run_cells(matrix, chosen + with_a_second_call(older, "a sample"), "a sample of old snapshots")
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("pairs", [24, pytest.param(1200, marks=pytest.mark.proof)])
+def test_a_sample_of_all_pairs_with_tenants(matrix: Matrix, pairs: int) -> None:
+    """In half of the pairs, one call is a claim or changes a tenant."""
+    chance, every = seeded("tenants"), cells(MODES, POLICIES)
+    turning = {name for name, _ in calls() if re.search("tenant|claim", name)}
+    chosen = chance.sample(every, pairs // 2) + chance.sample(
+        [cell for cell in every if cell[0][0] in turning or cell[1][0] in turning], pairs // 2
+    )
+    scenes = ["tenants", "a full tenant", "a paused tenant"]
+    run_cells(
+        matrix,
+        [(f, g, mode, f"{policy} with {chance.choice(scenes)}") for f, g, mode, policy in chosen],
+        "pairs with tenants",
+    )
 
 
 # They change the queue itself: what they lock stands before all that other calls lock.

@@ -16,7 +16,9 @@ from public_api import ENTRIES, by_name
 #   dead    one failed, one waits     later  one is retried in an hour, one waits
 #   paused  one would run, one waits  stop   one is being cancelled   held  as run, and paused
 SCENE = """
-create function public.scene(queue text, policy pgbaton.queue_policy, blocks boolean)
+create function public.scene(
+    queue text, policy pgbaton.queue_policy, blocks boolean, tenants text default ''
+)
 returns jsonb language plpgsql as $$
 declare
     v_ids jsonb;
@@ -34,6 +36,12 @@ begin
         retry_backoff => false, retry_delay => '0', lease => '1 hour'
     );
     perform pgbaton.create_queue(queue || ' beside');
+    if tenants <> '' then
+        perform pgbaton.set_tenant_mode(queue);
+    end if;
+    if tenants = 'a full tenant' then
+        perform pgbaton.set_tenant_limits(queue, null, 3 + (policy = 'stately')::integer);
+    end if;
     v_ids := jsonb_build_object(
         'queue', queue, 'beside', queue || ' beside', 'worker', 'w ' || queue,
         'twice', null, 'twice_token', null, 'again', null
@@ -91,6 +99,12 @@ begin
         );
         perform pgbaton.retry_job(queue, v_second.id);
     end if;
+    if tenants = 'a paused tenant' then
+        perform pgbaton.pause_tenant(queue, 'default', '1 hour');
+    end if;
+    if tenants like 'a %' then  -- its lanes leave their rings
+        perform pgbaton.claim_job_batch('w ' || queue, array[queue]);
+    end if;
     perform pgbaton.enqueue_job(queue || ' beside', '1', dedup_id => 'known');
     perform pgbaton.subscribe(queue, 'topic of ' || queue);
     perform pgbaton.create_schedule(
@@ -146,6 +160,7 @@ begin
     queues := array(select q.name from pgbaton.queue as q where q.name = any (queues));
     foreach v_queue in array queues loop
         perform pgbaton.resume_queue(v_queue);
+        perform pgbaton.resume_tenant(v_queue, t.name) from pgbaton.list_tenants(v_queue) as t;
         perform pgbaton.resume_key(v_queue, k.singleton_key) from pgbaton.paused_key as k
         where k.queue_id = (select q.id from pgbaton.queue as q where q.name = v_queue);
         commit;

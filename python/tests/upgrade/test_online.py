@@ -42,6 +42,10 @@ def test_no_call_fails_under_load(route):
             route.upgrade(dsn)
             before = len(load.completed)
             wait_until(lambda: len(load.completed) > before + 100, "workers to go on")
+            with psycopg.connect(dsn) as conn:
+                conn.execute("select pgbaton.set_tenant_mode(queue) from pgbaton.list_queues()")
+            before = len(load.completed)
+            wait_until(lambda: len(load.completed) > before + 100, "workers to go on with tenants")
         finally:
             load.stop.set()
             for one in running:

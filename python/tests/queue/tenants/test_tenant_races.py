@@ -1,0 +1,202 @@
+"""Turns, pauses and limits of tenants against open transactions and old snapshots."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from datetime import timedelta
+
+import pytest
+from psycopg.types.json import Jsonb
+from sessions import Session
+
+Open = Callable[[], Session]
+LEVELS = ["read committed", "repeatable read", "serializable"]
+CLAIM = "select id from pgbaton.claim_job_batch('w', '{q}')"
+
+
+@pytest.fixture(autouse=True)
+def queue(db: Session, sound: Callable[[], None]) -> Iterator[None]:
+    db.rows("select pgbaton.create_queue('q', lease => '1 h'), pgbaton.set_tenant_mode('q')")
+    db.never_waits()
+    yield
+    sound()
+
+
+@pytest.fixture
+def other(open_session: Open) -> Session:
+    return open_session()
+
+
+def add(session: Session, tenant: str = "a", job_type: str = "") -> int:
+    return session.enqueue("q", tags=[f"tenant:{tenant}"], job_type=job_type)
+
+
+def turns(db: Session) -> int:
+    return db.one("select count(*) from pgbaton.turn")
+
+
+def idle_wait(db: Session) -> timedelta:
+    return db.one("select wait from pgbaton.report_and_claim('[]', 'w') where kind = 'next'")
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_an_open_producer_keeps_its_turn_and_lets_workers_sleep(
+    db: Session, other: Session, level: str
+) -> None:
+    first = add(db)
+    other.begin(level)
+    second = add(other)
+    assert list(db.claim("q")) == [first]
+    assert idle_wait(db) == timedelta(seconds=30)
+    other.commit()
+    assert list(db.claim("q")) == [second]
+    assert turns(db) == 0
+
+
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_a_producer_does_not_wait_for_a_claim_that_retires_its_lane(
+    db: Session, other: Session, end: str
+) -> None:
+    add(db)
+    other.begin()
+    assert other.claim("q")
+    job = add(db)
+    other.end(end)
+    assert job in db.claim("q")
+
+
+def test_serializable_producers_add_one_turn_each_and_do_not_conflict(
+    db: Session, open_session: Open
+) -> None:
+    add(db)
+    producers = [open_session(), open_session()]
+    for producer in producers:
+        producer.begin("serializable")
+    for producer in producers * 3:
+        add(producer)
+    for producer in producers:
+        producer.commit()
+    assert turns(db) == 3
+    assert len(db.claim("q")) == 7
+    assert turns(db) == 0
+
+
+def test_maintenance_merges_the_turns_of_a_lane_without_workers(db: Session) -> None:
+    for _ in range(9):
+        db.begin("repeatable read")
+        add(db)
+        db.commit()
+    db.rows("select pgbaton.run_maintenance()")
+    assert turns(db) == 3
+    assert len(db.claim("q")) == 9
+
+
+def test_claims_with_old_snapshots_retire_a_lane_without_losing_a_job(
+    db: Session, other: Session
+) -> None:
+    first = add(db)
+    other.begin_with_snapshot("repeatable read")
+    unseen = add(db)
+    assert list(other.claim("q")) == [first]
+    assert not other.claim("q")
+    other.commit()
+    other.begin("repeatable read")
+    assert list(other.claim("q")) == [unseen]
+    other.commit()
+    assert turns(db) == 0
+
+
+def test_two_claims_serve_one_tenant(db: Session, other: Session) -> None:
+    jobs = [add(db), add(db)]
+    other.begin()
+    assert [*other.claim("q", 1), *db.claim("q", 1)] == jobs
+    other.commit()
+
+
+@pytest.mark.parametrize("limit", ["1", "null, 1, '1 h'"])
+def test_an_open_claim_counts_against_a_limit(db: Session, other: Session, limit: str) -> None:
+    db.rows(f"select pgbaton.set_tenant_limits('q', null, {limit})")
+    add(db)
+    other.begin()
+    assert other.claim("q")
+    add(db, job_type="new lane")
+    free = add(db, "b")
+    assert list(db.claim("q")) == [free]
+    other.commit()
+    assert not db.claim("q")
+
+
+@pytest.mark.parametrize("has_run", [False, True])
+def test_an_old_snapshot_cannot_exceed_a_limit(db: Session, other: Session, has_run: bool) -> None:
+    db.rows("select pgbaton.set_tenant_limits('q', max_running => 1)")
+    if has_run:
+        add(db)
+        db.complete(db.claim("q"))
+    add(db, job_type="x")
+    add(db, job_type="y")
+    of_type = "select id from pgbaton.claim_job_batch('w', '{q}', array[%s])"
+    other.begin_with_snapshot("repeatable read")
+    assert db.rows(of_type, "x")
+    assert other.refusal(of_type, "y") == "40001"
+    other.rollback()
+
+
+@pytest.mark.parametrize("job_type", ["", "a lane that the worker did not see"])
+@pytest.mark.parametrize("level", LEVELS[:2])
+def test_a_slot_that_is_about_to_be_freed_is_not_lost(
+    db: Session, other: Session, level: str, job_type: str
+) -> None:
+    db.rows("select pgbaton.set_tenant_limits('q', max_running => 1)")
+    add(db)
+    running = db.claim("q")
+    other.begin(level)
+    other.complete(running)
+    job = add(db, job_type=job_type)
+    assert not db.claim("q")
+    other.commit()
+    assert list(db.claim("q")) == [job]
+
+
+def test_a_first_limit_counts_an_open_claim(db: Session, other: Session) -> None:
+    add(db)
+    add(db)
+    db.begin()
+    assert db.claim("q", 1)
+    limiting = other.start("select pgbaton.set_tenant_limits('q', null, 1)").until_blocked(db)
+    db.commit()
+    limiting.rows()
+    assert not db.claim("q")
+
+
+def test_a_lane_that_appears_during_a_resume_is_not_deferred(db: Session, other: Session) -> None:
+    db.rows("select pgbaton.pause_tenant('q', 'a', '1 day')")
+    other.begin()
+    other.rows("select pgbaton.resume_tenant('q', 'a')")
+    job = add(db)
+    assert not db.claim("q")
+    other.commit()
+    assert list(db.claim("q")) == [job]
+
+
+def test_a_resume_with_an_old_snapshot_is_refused(db: Session, other: Session) -> None:
+    other.begin_with_snapshot("repeatable read")
+    db.rows("select pgbaton.pause_tenant('q', 'a', '1 day')")
+    assert other.refusal("select pgbaton.resume_tenant('q', 'a')") == "40001"
+    other.rollback()
+
+
+@pytest.mark.parametrize("has_enqueued", [False, True])
+def test_a_pause_of_the_queue_and_a_producer_do_not_disturb_each_other(
+    db: Session, other: Session, has_enqueued: bool
+) -> None:
+    add(db)
+    [(job, token)] = db.claim("q").items()
+    other.begin_with_snapshot("repeatable read")
+    if has_enqueued:
+        add(other, "b")
+    pause = {"outcome": "deferred", "run_in": "1 h", "pause": "queue"}
+    outcomes = Jsonb([{"job_id": job, "lease_token": token, **pause}])
+    db.rows("select from pgbaton.report_and_claim(%s)", outcomes)
+    add(other, "b")
+    other.commit()
+    assert not db.rows(CLAIM)
