@@ -24,7 +24,7 @@ from pgbaton._runtime.reporter import Reporter
 from pgbaton._runtime.subscriptions import Subscriptions
 from pgbaton._runtime.waiter import Waiter
 
-OLDEST_DATABASE = "0.3.1.dev4"
+OLDEST_DATABASE = "0.3.1.dev6"
 """The first version with all the arguments that a worker passes."""
 
 

@@ -46,15 +46,15 @@ def test_only_the_argument_makes_a_tenant_and_warns(spark, dsn, client, caplog):
 def test_a_bad_name_refuses_the_run(spark, dsn, client, method):
     rows = spark.range(3).selectExpr("id", "if(id = 1, '', 'a') as shop")
     with pytest.raises(psycopg.errors.InvalidParameterValue, match=r"tenant.*\(row \d"):
-        enqueue(rows, dsn, "orders", key="id", tenant="shop")
+        enqueue(rows, dsn, "orders", key="id", tenant="shop", partitions=1)
     assert client.claim_job_batch("w") == []
 
 
 def test_a_row_with_a_bad_name_can_be_put_aside(spark, dsn, client):
-    rows = spark.range(3).selectExpr("id", "repeat('a', id * 200) as shop")
-    options = {"on_bad_rows": "aside", "bad_rows_queue": "mail"}
+    rows = spark.range(8).selectExpr("id", "repeat('a', id * 40) as shop")
+    options = {"on_bad_rows": "aside", "bad_rows_queue": "mail", "partitions": 1}
     done = enqueue(rows, dsn, "orders", key="id", tenant="shop", **options)
-    assert (done.inserted, done.aside) == (1, 2)
+    assert (done.inserted, done.aside) == (6, 2)
 
 
 def test_the_tenant_is_one_column(spark, dsn):

@@ -120,7 +120,7 @@ def database_outage(case):
 # Kills
 
 
-@event("key_batches", "claiming_ahead", "busy_key", lease=SHORT_LEASE)
+@event("key_batches", "claiming_ahead", "busy_key", "limited_tenants", lease=SHORT_LEASE)
 def killed_worker(case):
     case.start("first")
     case.suspend_at_work("first")
