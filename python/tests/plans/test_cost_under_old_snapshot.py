@@ -137,6 +137,12 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         [PLAIN, claim(), COMPLETE],
         1,
     ),
+    "a tenant with limits": (
+        f"{STANDARD}; perform pgbaton.set_tenant_mode('q');"
+        " perform pgbaton.set_tenant_limits('q', null, 4, 1, '1 s')",
+        [PLAIN, claim(), COMPLETE, "perform pg_temp.pass('1 s') |"],
+        1,
+    ),
     "max_running that is full": (
         f"{STANDARD}; perform pgbaton.set_queue_limits('q', 2); {batch(300)}",
         [
@@ -434,6 +440,7 @@ NOT_COUNTED = {
     "worker_last_seen": "reads what worker_heartbeat reads",
 }
 QUICK = (
+    "a tenant with limits",
     "claims of one from bulk spans",
     "completed and claimed in one call",
     "batons by release rows, analyzed when nearly empty",

@@ -125,6 +125,10 @@ def settle(conn: psycopg.Connection[Any], tenant: Tenant, first_id: int) -> None
         [tenant.its("schedule"), tenant.standard, Jsonb(tenant.secret)],
     )
     conn.execute("select pgbaton.pause_key(%s, %s)", [tenant.fifo, tenant.its("paused")])
+    conn.execute("select pgbaton.set_tenant_mode(%s)", [tenant.fifo])
+    conn.execute(
+        "select pgbaton.pause_tenant(%s, %s, '1 h')", [tenant.fifo, tenant.its("customer")]
+    )
     for run in ("run", tenant.its("run")):
         conn.execute("select pgbaton.spark_begin(%s, 1, %s)", [run, tenant.its("data")])
         conn.execute(
@@ -180,6 +184,8 @@ def values_at(victim: Tenant, offset: dict[str, Any]) -> dict[str, list[Any]]:
         "since": ["-infinity"],
         "until timestamp with time zone": ["infinity"],
         "priority": [100],
+        "tenant": [victim.its("customer")],
+        "duration": ["1 hour"],
         "key": [["path"], [victim.its("path")]],
         "prefix": [[], ["path"], [victim.its("path")]],
         "tags": [[], [victim.its("tag")]],
@@ -194,6 +200,7 @@ def values_at(victim: Tenant, offset: dict[str, Any]) -> dict[str, list[Any]]:
         "jobs": [Jsonb([{}]), Jsonb([{"dedup_id": victim.its("active")}])],
         "filter": [Jsonb({})],
         "after": [Jsonb({})],
+        "after text": [""],
         "after bigint[]": [ids, ids[:1]],
         "until": [Jsonb(offset)],
         "error_message": ["no"],

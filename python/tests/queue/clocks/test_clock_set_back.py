@@ -31,6 +31,11 @@ MENDED = {
     ("counted_day", "settled_until"),
     ("key_block", "noted_at"),
     ("key_start", "put_off_until"),
+    ("timed_pause", "paused_at"),
+    ("timed_pause", "ends_at"),
+    ("deferred_turn", "due_at"),
+    ("tenant_start", "started_at"),
+    ("tenant_start", "expires_at"),
 }
 KEPT_FOR_LONGER = {
     ("job_history", "finished_at"),

@@ -218,6 +218,8 @@ WITHOUT_ROWS = {
     "clock": "only after the clock was set back: test_clock_set_back.py",
     "schedules": "tries each by itself",
     "suspect jobs": "only deletes, and skips locked rows",
+    "tenants": "only deletes, and skips locked rows",
+    "lost turns": "only adds and deletes turns, and skips locked rows",
     "note of the time": "one row",
     "inbox": "empties a table as a whole",
     "retention": "tries each batch by itself",

@@ -95,7 +95,8 @@ def test_every_call_wakes_few_workers_and_schedules_the_rest(
     delays = idle.delays()
     assert len(delays) == 6
     # A call that both leaves a release row and makes a job claimable wakes a worker for each.
-    assert delays.count(NOW) in ((6,) if call.startswith("resume_queue") else (1, 2))
+    wakes_all = call.startswith(("resume_queue", "resume_tenant", "set_tenant"))
+    assert delays.count(NOW) in ((6,) if wakes_all else (1, 2))
     assert max(delays) <= 5000
 
 

@@ -32,7 +32,7 @@ NEVER = {
         subscribe unsubscribe create_schedule drop_schedule pause_schedule kv_delete start_jobs
         report_progress extend_leases worker_heartbeat spark_begin spark_stage spark_abort spark_gc
         spark_inbox_row spark_progress queue_progress worker_last_seen isolate_jobs isolated_jobs
-        set_setting job_statuses
+        set_setting job_statuses pause_tenant
         note_enqueue_counts claim_job_batch wait_for_jobs cleanup_expired_jobs two_phase_backoff
         take_lease_failures wait_for_subscriptions repair_sequences wait_for_results
         why_not_running unregister_worker parent_outcomes blocked_jobs job_dependencies""",
@@ -145,6 +145,22 @@ class Scene:
         self.db.enqueue("q", self.key)
         assert not self.db.claim("q")
 
+    def add_tenants(self) -> None:
+        self.db.rows("select pgbaton.set_tenant_mode('q')")
+
+    def pause_tenant(self) -> None:
+        self.add_tenants()
+        self.db.rows("select pgbaton.pause_tenant('q', 'default', '1 day')")
+        self.db.enqueue("q", self.key)
+        assert not self.db.claim("q")
+
+    def fill_tenant(self) -> None:
+        self.add_tenants()
+        self.db.rows("select pgbaton.set_tenant_limits('q', max_running => 1)")
+        self.run_one()
+        self.db.enqueue("q", "other")
+        assert not self.db.claim("q")
+
     def pause_queue(self) -> None:
         self.db.rows("select pgbaton.pause_queue('q')")
         self.db.enqueue("q", self.key)
@@ -225,6 +241,11 @@ WAYS = {
         Way("stop_waiting('q', %(job)s)", Scene.hold_one),
         Way("resume_key('q', 'k')", Scene.pause_key, ("fifo", "continue", "singleton", "stately")),
         Way("resume_queue('q')", Scene.pause_queue),
+        Way("enqueue_job('q', singleton_key => %(key)s, tags => '{tenant:a}')", Scene.add_tenants),
+        Way("resume_tenant('q', 'default')", Scene.pause_tenant),
+        Way("set_tenant_mode('q', false)", Scene.pause_tenant),
+        Way("set_tenant_limits('q')", Scene.fill_tenant),
+        Way("complete_job(job_id => %(job)s, lease_token => %(token)s)", Scene.fill_tenant),
     ]
 }  # fmt: skip
 # The way is A, somebody who enqueues for the same key is B. "w": the sleeper lies down only now.
