@@ -2,7 +2,7 @@
 import { clock, duration, now, relative } from "./dom.js";
 
 const TIMESTAMP = /\b(at |since |runs not before )?(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d(?:\.\d+)?)([+-]\d\d)(:\d\d)?/g;
-const SQL_ADVICE = /(?<=\.) (?:Call )?pgbaton\.\w+\(.*$|, which pgbaton\.\w+\(\d+\) names/gs;
+const SQL_ADVICE = /(?<=\.) (?:Call )?pgbaton\.(?!\w*tenant)\w+\(.*$|, which pgbaton\.\w+\(\d+\) names/gs;
 
 export const withRelativeTimes = (text) => text.replace(TIMESTAMP, (whole, word, day, time, hours, minutes) => {
   const instant = `${day}T${time}${hours}${minutes ?? ":00"}`;
@@ -12,7 +12,7 @@ export const withRelativeTimes = (text) => text.replace(TIMESTAMP, (whole, word,
   return `${word === "at " ? "" : "runs "}${relative(instant)}`;
 });
 
-// Drops the closing SQL advice, since buttons do the same. The job's own error is left as it is.
+// Drops the closing SQL advice, since buttons do the same, except for tenants. The job's own error is left as it is.
 export function explanation(why, error) {
   const start = error ? why.indexOf(`: ${error}`) : -1;
   const end = start < 0 ? 0 : start + error.length + 2;

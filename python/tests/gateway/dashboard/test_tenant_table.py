@@ -1,7 +1,7 @@
 """The tenants on a queue's page, in Chromium."""
 
 import pytest
-from browser import row
+from browser import row, show_job
 from playwright.sync_api import expect
 
 from pgbaton import JobReport
@@ -14,7 +14,7 @@ MARKUP = "<img src=x onerror=window.pwned=1>"
 def test_tenants_are_shown_in_pages(page, client, queue):
     client.set_tenant_mode(queue)
     names = [MARKUP, *(f"shop & {n:02}" for n in range(21))]
-    client.enqueue_jobs(queue, [{"tenant": name} for name in names])
+    first, *_ = client.enqueue_jobs(queue, [{"tenant": name} for name in names])
     client.set_tenant_limits(queue, MARKUP, 2, 60, "1 minute")
     client.pause_tenant(queue, MARKUP, "1 hour")
     row(page, "queues", queue).get_by_role("link", name=queue).click()
@@ -28,6 +28,7 @@ def test_tenants_are_shown_in_pages(page, client, queue):
     expect(view.get_by_role("button", name="Next")).to_be_disabled()
     view.get_by_role("button", name="Previous").click()
     expect(view.locator("tbody th")).to_have_text(names[:20])
+    expect(show_job(page, first.job_id).locator(".why")).to_contain_text("resume_tenant")
 
 
 def test_a_queue_without_tenants_shows_only_its_own_pause(page, client, queue):
