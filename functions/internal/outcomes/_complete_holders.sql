@@ -24,6 +24,17 @@ begin
         v_results := array_append(v_results, nullif(v_outcome -> 'result', 'null'));
     end loop;
     job_ids := job_ids || reported;
+    -- Jobs of other kinds are common, so find them before writing. _may_hand_over has checked the first job's key.
+    if cardinality(job_ids) > 1 or limited_ids is not null then
+        perform from only pgbaton.span as s
+        where s.lo = any (job_ids)
+        having count(*) filter (
+            where s.held_key is not null and s.policy is null and array_position(limited_ids, s.queue_id) is null
+        ) = cardinality(job_ids);
+        if not found then
+            raise exception using errcode = 'PB000', message = 'a job holds no FIFO key, or its queue has limits';
+        end if;
+    end if;
 
     for v_span in
         with removed as (
@@ -47,7 +58,7 @@ begin
         if v_span.state in ('active', 'cancelling') and v_span.held_key is not null and v_span.policy is null
             and v_span.lease_token = lease_tokens[array_position(job_ids, v_span.lo)]
             and v_span.lease_token < pgbaton._first_key_batch_token()
-            and v_span.queue_id = any (queue_ids) and array_position(limited_ids, v_span.queue_id) is null
+            and v_span.queue_id = any (queue_ids)
         then
             spans := spans || v_span;
         end if;

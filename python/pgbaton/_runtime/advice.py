@@ -81,11 +81,7 @@ class _Period:
     idle: float = 0.0
     """Seconds for which slots were empty during claims, summed over them."""
     in_handlers: float | None = None
-    """Seconds that handlers took; None until one ends."""
-
-    def idle_share(self, slot_seconds: float) -> float:
-        outside_handlers = 0.0 if self.in_handlers is None else slot_seconds - self.in_handlers
-        return max(self.idle, outside_handlers) / slot_seconds
+    """Seconds of the period that finished handlers took; None until one ends."""
 
 
 class CapacityAdvice:
@@ -95,19 +91,43 @@ class CapacityAdvice:
         self._context = context
         self._queues = queues
         self._period: _Period | None = None
+        self._ended: Sequence[Run] = ()
         # The CPU time of other processes is unknown.
         kinds = {one.kind for queue in queues for one in context.handlers.of_queue(queue)}
         self._is_over = "process" in kinds
 
     def note_ended(self, runs: Sequence[Run]) -> None:
+        self._ended = runs
         if runs and (period := self._period) is not None:
-            period.in_handlers = (period.in_handlers or 0.0) + sum(run.seconds for run in runs)
+            length = time.monotonic() - period.start
+            seconds = sum(min(run.seconds, length) for run in runs)
+            period.in_handlers = (period.in_handlers or 0.0) + seconds
 
     def note_claim(self, exchange: Exchange, free: int, sent_at: float) -> None:
-        if len(exchange.key_batches) < free:
+        if len(exchange.key_batches) < free or self._has_only_successors(exchange):
             self._period = None
         elif exchange.jobs and not self._is_over:
             self._note_full_claim(exchange, free, sent_at)
+        self._ended = ()
+
+    def _has_only_successors(self, exchange: Exchange) -> bool:
+        """Other claimable jobs would have come first, so further slots would stay empty."""
+        if not self._ended or not exchange.exclusive:
+            return False
+        keys = {(run.job.queue, run.job.singleton_key) for run in self._ended}
+        return all((job.queue, job.singleton_key) in keys for job in exchange.jobs)
+
+    def _idle_share(self, period: _Period, now: float) -> float:
+        slot_seconds = (now - period.start) * self._context.settings.capacity
+        if period.in_handlers is None:
+            return period.idle / slot_seconds
+        slots = self._context.slots
+        running = sum(
+            now - max(slot.started_at, period.start)
+            for slot in slots.occupied
+            if slot.started_at is not None and not slots.is_shared(slot)
+        )
+        return max(period.idle, slot_seconds - period.in_handlers - running) / slot_seconds
 
     def _note_full_claim(self, exchange: Exchange, free: int, sent_at: float) -> None:
         now, period, job = time.monotonic(), self._period, exchange.jobs[0]
@@ -121,7 +141,7 @@ class CapacityAdvice:
         seconds, capacity = now - period.start, self._context.settings.capacity
         self._is_over = (
             new.first_wait - period.first_wait >= MIN_GROWTH * seconds
-            and period.idle_share(seconds * capacity) <= MAX_IDLE
+            and self._idle_share(period, now) <= MAX_IDLE
             and new.cpu - period.cpu <= MAX_CPU * seconds
         )
         if self._is_over:
@@ -180,7 +200,8 @@ class BusyKeyAdvice:
                 f"is held up by a few busy keys of queue {job.queue}: each of their jobs needs a"
                 f" round trip to the database, and they start after {wait:.0f} s. In a FIFO queue,"
                 " key_batch_size claims several jobs of a key at once, but a crash may then repeat"
-                " that many jobs of the key instead of one"
+                " that many jobs of the key instead of one. In a singleton queue, key_limit lets"
+                " several jobs of a key run at the same time"
             )
             self._context.log.worker(logging.WARNING, "busy keys", message)
 

@@ -34,21 +34,33 @@ def test_keys_without_effect_get_a_warning(dsn, client, caplog):
 
 
 def warnings_after(
-    monkeypatch, growth=0.5, cpu=0.0, call=0.01, jobs=4, kind="thread", own=(), handler=0.99
+    monkeypatch,
+    growth=0.5,
+    cpu=0.0,
+    call=0.01,
+    jobs=4,
+    kind="thread",
+    own=(),
+    handler=0.99,
+    long_jobs=0,
+    next_key="b",
 ):
     """A minute with a claim for four slots each second, on a clock of its own."""
     said, now = [], 0
     monkeypatch.setattr(advice, "time", Stub(monotonic=lambda: now, process_time=lambda: cpu * now))
     context = Stub(
         settings=Stub(capacity=4, queue_capacity=own),
+        slots=Stub(occupied=[Stub(started_at=-5)] * long_jobs, is_shared=lambda slot: False),
         handlers=Stub(of_queue=lambda queue: [Stub(kind=kind)]),
         log=Stub(worker=lambda level, event, message: said.append(message)),
     )
     watch, start = advice.CapacityAdvice(context, ["mail"]), datetime(2030, 1, 1, tzinfo=UTC)
     for now in range(60):
         job = Stub(created_at=start, run_at=None, claimed_at=start + timedelta(0, growth * now))
-        watch.note_ended([Stub(seconds=handler)] * jobs)
-        watch.note_claim(Stub(jobs=[job] * jobs, key_batches=[[job]] * jobs), 4, now - call)
+        watch.note_ended([Stub(seconds=handler, job=Stub(queue="mail", singleton_key="a"))] * jobs)
+        job.queue, job.singleton_key = "mail", next_key
+        exchange = Stub(jobs=[job] * jobs, key_batches=[[job]] * jobs, exclusive={1})
+        watch.note_claim(exchange, 4 - long_jobs, now - call)
     return said
 
 
@@ -69,11 +81,16 @@ def test_waiting_handlers_and_a_growing_backlog(monkeypatch):
         {"jobs": 3},
         {"kind": "process"},
         {"handler": 0.01},
+        {"next_key": "a"},
     ],
     ids=str,
 )
 def test_no_advice_where_more_slots_may_not_help(monkeypatch, case):
     assert warnings_after(monkeypatch, **case) == []
+
+
+def test_handlers_that_still_run_count_as_busy(monkeypatch):
+    assert len(warnings_after(monkeypatch, jobs=2, long_jobs=2)) == 1
 
 
 def test_a_worker_gives_the_advice(dsn, client, caplog, monkeypatch):
