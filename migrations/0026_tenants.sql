@@ -49,6 +49,7 @@ create table pgbaton.tenant_limit (
     tenant text collate "C" not null,
     constraint tenant_limit_pkey primary key (queue_id, tenant)
 );
+create index tenant_limit_rate_idx on pgbaton.tenant_limit (queue_id) where rate_count is not null;
 
 create table pgbaton.tenant_usage (
     version bigint not null,

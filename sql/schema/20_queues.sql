@@ -74,7 +74,7 @@ comment on column pgbaton.lane.ring_id is
 members without the tenant''s tag. Claims find only rings, so their cost does not depend on the number of tenants.';
 
 -- Enqueue: the first lane with a given tenant, priority, job type and tags. Claims: the lanes without a tenant.
--- With id itself as a column, a lookup by id that was planned for few lanes could read this whole index.
+-- The last column puts the oldest lane first, whatever the sign of its id.
 create index lane_labels_idx on pgbaton.lane (queue_id, tenant, priority, job_type, tags, abs(id));
 
 create table pgbaton.setting (

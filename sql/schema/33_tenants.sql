@@ -74,6 +74,9 @@ comment on column pgbaton.tenant_limit.rate_count is 'How many may start within 
 comment on column pgbaton.tenant_limit.rate_interval is 'The length of the sliding window.';
 comment on column pgbaton.tenant_limit.tenant is 'Its tenant; empty for the default of the queue.';
 
+-- Key batches: whether any tenant has a rate.
+create index tenant_limit_rate_idx on pgbaton.tenant_limit (queue_id) where rate_count is not null;
+
 create table pgbaton.tenant_usage (
     version bigint not null,
     queue_id integer not null,
@@ -131,7 +134,7 @@ usage: from _tenant_capacity.';
 -- Retention and samples read the history of all tenants of a queue as if it were one lane.
 create index job_history_tenants_idx on pgbaton.job_history_default (queue_id, finished_at, lo)
 where (lane_id < 0) is true;
--- Sweeps: the rings and lanes of tenants whose watermark rose since the last one.
+-- Sweeps: the lanes of tenants whose watermark rose since the last one.
 create index watermark_tenants_idx on pgbaton.watermark (below_xid) where (lane_id < 0) is true;
 -- Retention: whether a ring still has lanes.
 create index lane_ring_idx on pgbaton.lane (ring_id) where (ring_id < 0) is true;

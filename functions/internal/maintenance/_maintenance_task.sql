@@ -68,6 +68,7 @@ begin
         when 'all scan bounds' then
             perform pgbaton._repair_scan_bounds(at, with_lanes => true);
             perform pgbaton._check_proven_watermarks();
+            perform pgbaton._repair_tenant_watermarks(pgbaton._row_limit_in_time(5000));
         when 'late events' then perform pgbaton._renumber_events(subject::xid8);
         when 'rewinds' then perform pgbaton._renumber_rewinds(subject::xid8);
         when 'lanes' then return jsonb_build_object('lanes_rewound', pgbaton._recheck_watermarks(subject::xid8));

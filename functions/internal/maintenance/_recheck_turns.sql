@@ -10,7 +10,7 @@ declare
     v_lane_ids integer[];
 begin
     with hidden as materialized (
-        select t.* from pgbaton._tenant_watermarks('turn', proven) as r
+        select t.* from pgbaton._marked_rings() as r
         cross join lateral (
             select n.ctid as address, n.lane_id from pgbaton.turn as n
             where n.ring_id = r.id and n.position < (select s.start from pgbaton._ring_start(r.id) as s)

@@ -7,6 +7,7 @@ language plpgsql volatile
 as $$
 declare
     v_event_watermark constant bigint := pgbaton._event_watermark();
+    v_last_proven constant xid8 := coalesce(nullif(proven, '0'), pgbaton._proven_xid());
     v_count bigint;
 begin
     insert into pgbaton.rewind (lane_id, position)
@@ -14,7 +15,9 @@ begin
     from (
         select n.id from pgbaton.lane as n where n.id > 0 and n.has_watermark
         union all
-        select n.id from pgbaton._tenant_watermarks('lane', proven) as n
+        -- Even a full sweep leaves the proven watermarks of tenants to _repair_tenant_watermarks.
+        select distinct w.lane_id + 0 from pgbaton.watermark as w
+        where (w.lane_id < 0) is true and w.below_xid >= v_last_proven
     ) as l
     cross join lateral (
         select w.value as up_to, w.below_xid from pgbaton._newest_watermark('lane', l.id) as w

@@ -24,15 +24,11 @@ begin
         union all
         select where pgbaton._first_deferred_turn('-infinity', v_due_from) < v_due_from
         union all
-        select from pgbaton._tenant_watermarks('turn', '0') as r
+        select from pgbaton._marked_rings() as r
         cross join lateral pgbaton._newest_proven_watermark('turn', r.id, v_proven) as w
         where exists (select from pgbaton.turn as t where t.ring_id = r.id and t.position < w.value offset 0)
         union all
-        select from (
-            select n.id from pgbaton.lane as n where n.id > 0 and n.has_watermark
-            union all
-            select n.id from pgbaton._tenant_watermarks('lane', '0') as n
-        ) as l
+        select from pgbaton.lane as l
         cross join lateral pgbaton._newest_proven_watermark('lane', l.id, v_proven) as w
         cross join lateral (
             select s.position from pgbaton.claimable_span as s
@@ -40,7 +36,7 @@ begin
             order by s.lane_id, s.position
             limit 1
         ) as f
-        where not exists (
+        where l.id > 0 and l.has_watermark and not exists (
             select from pgbaton.rewind as r where r.lane_id = l.id and r.position <= f.position offset 0
         )
     ) as hidden;

@@ -1,5 +1,6 @@
 -- Deletes watermarks that are ahead of their sequence or their clock, and lowers floors that hide rows. Such a bound
--- would hide new work too, so the sweep could not make up for it. with_lanes: also checks the watermark of every lane.
+-- would hide new work too, so the sweep could not make up for it. with_lanes: also checks the watermark of every ring,
+-- and of every lane without a tenant.
 create or replace function pgbaton._repair_scan_bounds(at timestamptz, with_lanes boolean)
 returns void
 language plpgsql volatile
@@ -23,9 +24,8 @@ begin
         from pgbaton.lane as l
         where with_lanes and l.id > 0 and l.has_watermark
         union all
-        select k.kind, l.id, (select pgbaton._sequence_value('pgbaton.position_seq'))
-        from unnest(array['lane', 'turn']) as k (kind)
-        cross join lateral pgbaton._tenant_watermarks(k.kind, '0') as l
+        select 'turn', r.id, (select pgbaton._sequence_value('pgbaton.position_seq'))
+        from pgbaton._marked_rings() as r
         where with_lanes
     )
     delete from pgbaton.watermark as w

@@ -17,7 +17,10 @@ declare
 begin
     if pgbaton._has_holds() then
         v_queue_ids := array(
-            select q.id from (select distinct l.queue_id from pgbaton.lane as l where l.id = any (v_locked)) as q (id)
+            select q.id from (
+                select distinct (select l.queue_id from pgbaton.lane as l where l.id = u.id)
+                from unnest(v_locked) as u (id)
+            ) as q (id)
             where pg_try_advisory_xact_lock_shared(pgbaton._advisory_class('queue limits'), q.id)
         );
     end if;
