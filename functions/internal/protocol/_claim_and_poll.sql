@@ -1,8 +1,10 @@
 -- The claim of report_and_claim. Returns the leased and reserved spans in claim order, the number of their jobs, and
 -- how long the worker should wait before it claims again. With empty queues it claims nothing.
+-- is_busy: as from _next_poll.
 create or replace function pgbaton._claim_and_poll(
     worker_id text, queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
-    lease interval, key_batch_size integer, out spans pgbaton.span[], out jobs bigint, out wait interval
+    lease interval, key_batch_size integer, out spans pgbaton.span[], out jobs bigint, out wait interval,
+    out is_busy boolean
 )
 language plpgsql volatile
 as $$
@@ -31,10 +33,12 @@ begin
             v_queues.ids, v_queues.plain_ids, v_queues.limited_ids, job_types, types_by_queue, tags, worker_id,
             pgbaton._now(), '30 seconds'
         );
-        if v_claim.jobs is null then
-            wait := coalesce(nullif(v_poll.wait, '0'), '0.05 seconds');  -- other claims have locked the claimable jobs
-        elsif not v_poll.is_overdue then
+        if v_claim.jobs is null and v_poll.wait = '0' then  -- other claims have locked the claimable jobs
+            wait := '0.05 seconds';
+            is_busy := true;
+        elsif v_claim.jobs is null or not v_poll.is_overdue then
             wait := v_poll.wait;
+            is_busy := v_poll.is_busy;
         end if;
     end if;
     if key_batch_size > 1 then

@@ -1,9 +1,10 @@
 -- How long a worker should wait before it claims: 0 if a job is claimable, otherwise until the next due time, lease
 -- expiry or rate refill, and at most max_wait. is_overdue: that time has already passed, so maintenance may make a job
--- claimable.
+-- claimable. is_busy: the wait is short, because a job may become claimable without a notification; otherwise null.
 create or replace function pgbaton._next_poll(
     queue_ids integer[], plain_ids integer[], limited_ids integer[], job_types text[], types_by_queue jsonb,
-    tags text[], worker_id text, at timestamptz, max_wait interval, out wait interval, out is_overdue boolean
+    tags text[], worker_id text, at timestamptz, max_wait interval, out wait interval, out is_overdue boolean,
+    out is_busy boolean
 )
 language plpgsql volatile
 as $$
@@ -43,6 +44,7 @@ begin
         or exists (select from pgbaton.baton_release as r where r.queue_id = any (queue_ids))
     then
         wait := least(wait, '0.2 seconds');
+        is_busy := true;
     end if;
 end;
 $$;
