@@ -56,5 +56,7 @@ def client(dsn: str, warm: WarmConnection) -> Iterator[Client]:
 @pytest.fixture
 def run(monkeypatch: pytest.MonkeyPatch) -> Command:
     monkeypatch.delenv("COLUMNS", raising=False)  # which other tests' libraries may set
+    # Typer takes the PY_COLORS=0 of pytester as a wish for colours, if it is first imported there.
+    monkeypatch.setattr("typer.rich_utils.FORCE_TERMINAL", None)
     monkeypatch.setattr("typer.testing._get_command", cached_command)
     return Command(CliRunner())
