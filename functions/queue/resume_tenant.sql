@@ -1,5 +1,6 @@
 -- Ends the pause of a tenant, whether an operator or a worker began it. Jobs that were deferred keep their run_at.
--- Waits for other calls that change the queue, and for its claims in progress.
+-- Waits for other calls that change the queue, and for its claims in progress. A queue with limits then starts no job
+-- until the transaction ends.
 -- Raises PB001, PB003 (the queue has no tenants), PB009, 22004, 22023 or 40001.
 create or replace function pgbaton.resume_tenant(queue text, tenant text)
 returns void
@@ -11,9 +12,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+    v_now constant timestamptz := pgbaton._now();
     v_queue constant pgbaton.queue := pgbaton._begin_queue_change(queue);
 begin
     perform pgbaton._check_tenant(v_queue, tenant);
+    if pgbaton._is_read_committed() and not exists (select from pgbaton._paused_until(v_queue.id, tenant, v_now)) then
+        return;
+    end if;
     perform pgbaton._lock_holds(v_queue);
     delete from pgbaton.timed_pause as p
     where p.queue_id = v_queue.id and p.tenant = resume_tenant.tenant and p.ends_at > pgbaton._now();

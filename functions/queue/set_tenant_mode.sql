@@ -2,7 +2,7 @@
 -- "default". Tenants with claimable jobs take turns, whatever their backlog, and do not count against max_lanes.
 -- Off: removes the limits and pauses of tenants. Either way, jobs that are already enqueued keep their place.
 -- Turning it off also says that such tags are only labels, so that nothing warns about them (get_tenant_mode).
--- Raises PB001, PB009, 22004 or 40001.
+-- Raises PB001, PB009, 22004, 22023 (a schedule of the queue has several tenants) or 40001.
 create or replace function pgbaton.set_tenant_mode(queue text, enabled boolean default true)
 returns void
 language plpgsql volatile security definer
@@ -37,6 +37,9 @@ begin
         perform pgbaton._lock_queue_shared(queue, 'operate');  -- raises 40001 if it has changed since the snapshot
         return;
     end if;
+    -- A schedule with several tenants would fail at each run.
+    perform pgbaton._check_tenant_tags(v_queue, s.tags) from pgbaton.schedule as s
+    where enabled and s.queue_id = v_queue.id;
     update pgbaton.queue as q set has_tenants = enabled, is_limited = pgbaton._has_limits(q.id) where q.id = v_queue.id;
     perform pgbaton._audit('set_tenant_mode', queue, null, null, enabled::text);
 end;

@@ -74,7 +74,7 @@ comment on column pgbaton.tenant_limit.rate_count is 'How many may start within 
 comment on column pgbaton.tenant_limit.rate_interval is 'The length of the sliding window.';
 comment on column pgbaton.tenant_limit.tenant is 'Its tenant; empty for the default of the queue.';
 
--- Key batches: whether any tenant has a rate.
+-- has_rate_limit: whether any tenant has a rate.
 create index tenant_limit_rate_idx on pgbaton.tenant_limit (queue_id) where rate_count is not null;
 
 create table pgbaton.tenant_usage (

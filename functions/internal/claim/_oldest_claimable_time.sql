@@ -1,5 +1,5 @@
 -- The earliest time at which the first claimable job of one of a queue's lanes became claimable; null if there is no
--- such job. Reads one job for each of at most 1,000 lanes.
+-- such job. Reads one job for each of at most 1,000 lanes. Leaves out lanes under a timed pause.
 create or replace function pgbaton._oldest_claimable_time(queue_id integer)
 returns timestamptz
 language plpgsql volatile
@@ -22,6 +22,7 @@ begin
         cross join lateral (
             select k.created_at from pgbaton.job as k where k.id = s.lo offset 0
         ) as j
+        where not pgbaton._has_holds() or pgbaton._lane_paused_until(h.lane_id, pgbaton._now()) is null
     );
 end;
 $$;

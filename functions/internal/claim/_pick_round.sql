@@ -13,6 +13,8 @@ declare
     v_ring record;
     v_lanes pgbaton.lanes;
     v_first pgbaton.lanes;
+    v_event_floor bigint;
+    v_head bigint;
     v_picked record;
 begin
     passed := coalesce(passed, '{}');
@@ -37,11 +39,15 @@ begin
             as l (id, priority, is_plain, watermark, start)
         where l.id > 0 and l.id <> all (passed) and (l.priority < v_ring.priority) is not true;
         v_first := pgbaton._lane_heads(v_lanes, 1);
+        if v_first.priorities[1] = v_ring.priority then
+            -- Against jobs without a tenant, a ring is as old as the jobs of its next turns.
+            v_event_floor := pgbaton._event_floor();
+            select least(v_ring.head, min(h.head)) into v_head from unnest(v_ring.lane_ids) as l (id)
+            cross join lateral pgbaton._tenant_lane_head(l.id, v_event_floor) as h;
+        end if;
     end if;
 
-    if v_first.lane_ids is not null
-        and (v_first.priorities[1] = v_ring.priority and v_first.heads[1] > v_ring.head) is not true
-    then
+    if v_first.lane_ids is not null and (v_first.heads[1] > v_head) is not true then
         v_picked := pgbaton._pick_spans(v_lanes, limited_ids, batch_size, free, worker_id);
         cuts := case when (v_picked.cut).lo is not null then array[v_picked.cut] end;
         passed := passed || case when v_picked.jobs < batch_size then v_lanes.lane_ids end;

@@ -1,6 +1,6 @@
 -- Extends newly leased FIFO jobs on their first attempt to key batches, and returns the reserved spans. Every job
 -- counts against the rates of its queue and key; a batch takes one slot of max_running. It stays within a tenant,
--- and there is none if tenants have rates.
+-- and there is none if that has a rate.
 create or replace function pgbaton._reserve_key_batches(
     spans pgbaton.span[], job_types text[], types_by_queue jsonb, tags text[], per_key integer
 )
@@ -29,7 +29,11 @@ begin
         group by 1, 2
     loop
         select q.* into v_queue from pgbaton.queue as q where q.id = v_group.queue_id;
-        continue when v_group.tenant <> '' and v_queue.is_limited and pgbaton._has_tenant_rate(v_queue.id);
+        if v_group.tenant <> '' and v_queue.is_limited then
+            continue when exists (
+                select from pgbaton._tenant_limit(v_queue.id, v_group.tenant) as m where m.rate_count is not null
+            );
+        end if;
         v_total := least(cardinality(v_group.holders)::bigint * per_key, 100000);
         if v_queue.is_limited then
             select a.permits, a.admitted into v_permits, v_total

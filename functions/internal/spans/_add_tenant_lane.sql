@@ -11,12 +11,7 @@ declare
     v_lane_id integer;
 begin
     perform pgbaton._check_labels(job_type, tags);
-    if exists (select from unnest(v_ring_tags) as t (tag) where starts_with(t.tag, 'tenant:')) then
-        raise exception using
-            errcode = 'invalid_parameter_value',
-            message = format('a job of queue "%s" has several tenants, or one with an empty name', queue.name),
-            hint = 'Pass at most one tag "tenant:NAME".';
-    end if;
+    perform pgbaton._check_tenant_tags(queue, tags);
     select l.id into v_ring_id
     from pgbaton.lane as l
     where l.queue_id = queue.id and l.tenant = '' and l.priority = _add_tenant_lane.priority

@@ -44,6 +44,10 @@ begin
     end if;
     perform pgbaton._check_labels(d.job_type, pgbaton._normalize_tags(coalesce(d.tags, '{}')::text[]))
     from (select distinct unnest(chunk.job_types) as job_type, unnest(chunk.tags) as tags) as d;
+    if queue.has_tenants then
+        perform pgbaton._check_tenant_tags(queue, d.tags::text[])
+        from (select distinct unnest(chunk.tags) as tags) as d;
+    end if;
     perform pgbaton._check_dedup_id(d.dedup_id, 'skip', d.ordinal)
     from unnest(chunk.dedup_ids) with ordinality as d (dedup_id, ordinal)
     where d.dedup_id = '' or octet_length(d.dedup_id) > 1024;

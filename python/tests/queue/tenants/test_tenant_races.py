@@ -200,3 +200,29 @@ def test_a_pause_of_the_queue_and_a_producer_do_not_disturb_each_other(
     add(other, "b")
     other.commit()
     assert not db.rows(CLAIM)
+
+
+@pytest.mark.parametrize("has_ring", [False, True])
+def test_concurrent_first_producers_give_a_tenant_one_turn(
+    db: Session, open_session: Open, has_ring: bool
+) -> None:
+    small = [add(db, "b")] if has_ring else []
+    producers = [open_session() for _ in range(3)]
+    for producer in producers:
+        producer.begin()
+    for producer in producers * 5:
+        add(producer)
+    for producer in producers:
+        producer.commit()
+    small += [add(db, "b") for _ in range(5 - len(small))]
+    assert sum(job in small for _ in range(8) for job in db.claim("q", 1)) == 4
+    assert len(db.claim("q", 100)) == 12
+
+
+def test_resuming_a_tenant_without_a_pause_stops_no_claim(db: Session, other: Session) -> None:
+    db.rows("select pgbaton.set_tenant_limits('q', max_running => 1)")
+    add(db)
+    other.begin()
+    other.rows("select pgbaton.resume_tenant('q', 'b')")
+    assert db.claim("q")
+    other.commit()
