@@ -49,7 +49,7 @@ begin
     v_result := pgbaton._try_step('failures of late', v_now);
     v_failed := coalesce(v_result -> 'failed', '{}');
     v_skipped := array(select jsonb_array_elements_text(v_result -> 'names'));
-    -- The order of the tasks. _maintenance_task defines them.
+    -- The order of the tasks. _maintenance_task gives the function of each.
     foreach v_step in array array[
         -- First, because they may take seconds, and later tasks lock rows that producers and workers need.
         'retention', 'orphans', 'jobs of old days', 'samples',

@@ -1,0 +1,20 @@
+-- Row task: deletes workers that have been silent for a day. They accumulate, since a worker may have a new id at each
+-- start.
+-- If worker_ids is null, it only finds them.
+create or replace function pgbaton._task_expire_workers(at timestamptz, worker_ids text[])
+returns jsonb
+language plpgsql volatile
+as $$
+begin
+    if worker_ids is null then
+        return jsonb_build_object('rows', array(
+            select w.worker_id from pgbaton.worker as w
+            where w.heartbeat_at < at - interval '1 day'
+            limit 10000
+            for update skip locked
+        ));
+    end if;
+    delete from pgbaton.worker as w where w.worker_id = any (worker_ids) and w.heartbeat_at < at - interval '1 day';
+    return jsonb '{}';
+end;
+$$;
