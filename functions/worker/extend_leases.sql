@@ -31,14 +31,17 @@ begin
     v_spans := pgbaton._detach_jobs(v_ids, array['active', 'cancelling']::pgbaton.job_state[], true, lease_token);
     v_now := pgbaton._now();  -- read late, because _detach_jobs may have waited for a lock
     perform pgbaton._insert_spans(array(
-        select row(
-            s.lo, s.hi, s.position, s.key_position, s.lease_token,
-            pgbaton._add_interval(
+        select pgbaton._make_span(
+            lo => s.lo, hi => s.hi, lane_position => s.position, key_position => s.key_position,
+            lease_token => s.lease_token,
+            lease_until => pgbaton._add_interval(
                 v_now, coalesce(lease, (select q.lease from pgbaton.queue as q where q.id = s.queue_id))
             ),
-            s.claimed_at, s.started_at, s.run_at, s.changed_at, s.day, s.queue_id, s.lane_id, s.state, s.attempt,
-            s.extra_attempts, s.slot, s.ready, s.singleton_key, s.held_key, s.worker_id, s.policy
-        )::pgbaton.span
+            claimed_at => s.claimed_at, started_at => s.started_at, run_at => s.run_at, changed_at => s.changed_at,
+            day => s.day, queue_id => s.queue_id, lane_id => s.lane_id, state => s.state, attempt => s.attempt,
+            extra_attempts => s.extra_attempts, slot => s.slot, ready => s.ready, singleton_key => s.singleton_key,
+            held_key => s.held_key, worker_id => s.worker_id, policy => s.policy
+        )
         from unnest(v_spans) as s
     ));
     if lease is not null then

@@ -22,11 +22,14 @@ begin
     set lane_id = v_new_lanes[array_position(v_old_lanes, j.lane_id)]
     where j.id = any (array(select generate_series(s.lo, s.hi) from unnest(spans) as s));
     v_moved := array(
-        select row(
-            s.lo, s.hi, s.position, s.key_position, s.lease_token, s.lease_until, s.claimed_at, s.started_at, s.run_at,
-            s.changed_at, s.day, s.queue_id, v_new_lanes[array_position(v_old_lanes, s.lane_id)], s.state, s.attempt,
-            s.extra_attempts, s.slot, s.ready, s.singleton_key, s.held_key, s.worker_id, s.policy
-        )::pgbaton.span
+        select pgbaton._make_span(
+            lo => s.lo, hi => s.hi, lane_position => s.position, key_position => s.key_position,
+            lease_token => s.lease_token, lease_until => s.lease_until, claimed_at => s.claimed_at,
+            started_at => s.started_at, run_at => s.run_at, changed_at => s.changed_at, day => s.day,
+            queue_id => s.queue_id, lane_id => v_new_lanes[array_position(v_old_lanes, s.lane_id)], state => s.state,
+            attempt => s.attempt, extra_attempts => s.extra_attempts, slot => s.slot, ready => s.ready,
+            singleton_key => s.singleton_key, held_key => s.held_key, worker_id => s.worker_id, policy => s.policy
+        )
         from unnest(spans) as s
     );
     perform pgbaton._insert_spans(v_moved);

@@ -50,12 +50,14 @@ begin
         if lease is null then
             select q.lease into v_lease from pgbaton.queue as q where q.id = v_span.queue_id;
         end if;
-        v_leased := array_append(v_leased, row(
-            v_span.lo, v_span.hi, v_span.position, null, lease_token,
-            pgbaton._add_interval(at, coalesce(lease, v_lease)), at,
-            v_span.started_at, v_span.run_at, null, v_span.day, v_span.queue_id, v_span.lane_id, 'active',
-            v_span.attempt + 1, v_span.extra_attempts, null, false, v_span.singleton_key, null, worker_id, null
-        )::pgbaton.span);
+        v_leased := array_append(v_leased, pgbaton._make_span(
+            lo => v_span.lo, hi => v_span.hi, lane_position => v_span.position, key_position => null,
+            lease_token => lease_token, lease_until => pgbaton._add_interval(at, coalesce(lease, v_lease)),
+            claimed_at => at, started_at => v_span.started_at, run_at => v_span.run_at, changed_at => null,
+            day => v_span.day, queue_id => v_span.queue_id, lane_id => v_span.lane_id, state => 'active',
+            attempt => v_span.attempt + 1, extra_attempts => v_span.extra_attempts, slot => null, ready => false,
+            singleton_key => v_span.singleton_key, held_key => null, worker_id => worker_id, policy => null
+        ));
     end loop;
     if v_leased is not null then
         insert into pgbaton.leased_span select s.* from unnest(v_leased) as s;

@@ -11,15 +11,19 @@ declare
     v_later_lanes integer[];
 begin
     v_spans := array(
-        select row(
-            s.lo, s.hi,
-            case when m.is_ready and not s.ready then nextval('pgbaton.position_seq') + s.hi - s.lo else s.position end,
-            s.key_position, s.lease_token, null, s.claimed_at, s.started_at,
-            case when s.ready and m.is_ready then s.run_at else _reschedule_spans.run_at end,
-            s.changed_at, s.day, s.queue_id, s.lane_id, m.state, s.attempt, s.extra_attempts,
-            pgbaton._slot(s.policy, m.state, s.claimed_at, s.attempt, m.held_key, s.lo), m.is_ready, s.singleton_key,
-            m.held_key, s.worker_id, s.policy
-        )::pgbaton.span
+        select pgbaton._make_span(
+            lo => s.lo, hi => s.hi,
+            lane_position => case
+                when m.is_ready and not s.ready then nextval('pgbaton.position_seq') + s.hi - s.lo else s.position
+            end,
+            key_position => s.key_position, lease_token => s.lease_token, lease_until => null,
+            claimed_at => s.claimed_at, started_at => s.started_at,
+            run_at => case when s.ready and m.is_ready then s.run_at else _reschedule_spans.run_at end,
+            changed_at => s.changed_at, day => s.day, queue_id => s.queue_id, lane_id => s.lane_id, state => m.state,
+            attempt => s.attempt, extra_attempts => s.extra_attempts,
+            slot => pgbaton._slot(s.policy, m.state, s.claimed_at, s.attempt, m.held_key, s.lo), ready => m.is_ready,
+            singleton_key => s.singleton_key, held_key => m.held_key, worker_id => s.worker_id, policy => s.policy
+        )
         from unnest(spans) as s
         cross join lateral (
             select

@@ -28,13 +28,14 @@ begin
         perform pgbaton._lock_keys(queue.id, array[v_key]);  -- the job needs the baton lock once it is due
     end if;
     v_position := nextval('pgbaton.position_seq');
-    v_span := row(
-        job_id, job_id, v_position, case when not v_needs_no_baton then v_position end, null, null, null, null, run_at,
-        null, pgbaton._day(v_now), queue.id, lane_id,
-        case when v_is_head or not v_joins_key then 'pending'::pgbaton.job_state else 'waiting' end,
-        0, null, null, v_is_head and v_is_due, v_key,
-        case when v_joins_key and v_is_head then v_key end, null,
-        case when queue.policy not in ('standard', 'fifo') then queue.policy end
+    v_span := pgbaton._make_span(
+        lo => job_id, hi => job_id, lane_position => v_position,
+        key_position => case when not v_needs_no_baton then v_position end, run_at => run_at,
+        day => pgbaton._day(v_now), queue_id => queue.id, lane_id => lane_id,
+        state => case when v_is_head or not v_joins_key then 'pending'::pgbaton.job_state else 'waiting' end,
+        attempt => 0, ready => v_is_head and v_is_due, singleton_key => v_key,
+        held_key => case when v_joins_key and v_is_head then v_key end,
+        policy => case when queue.policy not in ('standard', 'fifo') then queue.policy end
     );
     v_span.slot := pgbaton._slot(v_span.policy, v_span.state, null, 0, v_span.held_key, job_id);
     if queue.policy = 'fifo' then

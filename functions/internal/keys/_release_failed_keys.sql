@@ -8,12 +8,15 @@ declare
 begin
     v_spans := pgbaton._detach_jobs(los, array['failed']::pgbaton.job_state[]);
     perform pgbaton._insert_spans(array(
-        select row(
-            s.lo, s.hi, s.position, s.key_position, s.lease_token, s.lease_until, s.claimed_at, s.started_at, s.run_at,
-            s.changed_at, s.day, s.queue_id, s.lane_id, s.state, s.attempt, s.extra_attempts,
-            pgbaton._slot(s.policy, s.state, s.claimed_at, s.attempt, null, s.lo), s.ready, s.singleton_key, null,
-            s.worker_id, s.policy
-        )::pgbaton.span
+        select pgbaton._make_span(
+            lo => s.lo, hi => s.hi, lane_position => s.position, key_position => s.key_position,
+            lease_token => s.lease_token, lease_until => s.lease_until, claimed_at => s.claimed_at,
+            started_at => s.started_at, run_at => s.run_at, changed_at => s.changed_at, day => s.day,
+            queue_id => s.queue_id, lane_id => s.lane_id, state => s.state, attempt => s.attempt,
+            extra_attempts => s.extra_attempts,
+            slot => pgbaton._slot(s.policy, s.state, s.claimed_at, s.attempt, null, s.lo), ready => s.ready,
+            singleton_key => s.singleton_key, held_key => null, worker_id => s.worker_id, policy => s.policy
+        )
         from unnest(v_spans) as s
     ));
     perform pgbaton._pass_batons_of(v_spans);

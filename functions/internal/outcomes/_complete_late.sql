@@ -28,10 +28,11 @@ begin
         returning h.lo, h.day, h.queue_id, h.lane_id, h.attempt, h.extra_attempts, h.worker_id
     )
     select coalesce(array_agg(
-        row(
-            c.lo, c.lo, 0, null, null, null, null, null, null, null, c.day, c.queue_id, c.lane_id, 'active', c.attempt,
-            c.extra_attempts, null, false, null, null, c.worker_id, null
-        )::pgbaton.span
+        pgbaton._make_span(
+            lo => c.lo, hi => c.lo, lane_position => 0, day => c.day, queue_id => c.queue_id, lane_id => c.lane_id,
+            state => 'active', attempt => c.attempt, extra_attempts => c.extra_attempts, ready => false,
+            worker_id => c.worker_id
+        )
     ), '{}') into v_spans
     from completed as c;
     if pgbaton._has_dependencies_or_limits() then

@@ -60,18 +60,20 @@ begin
                 (j.span).key_position is not null and (j.span).held_key is null as lacks_baton
         ) as l
     ), next_spans as materialized (
-        select row(
-            f.job_id, f.job_id,
-            case when f.is_ready then nextval('pgbaton.position_seq')
+        select pgbaton._make_span(
+            lo => f.job_id, hi => f.job_id,
+            lane_position => case when f.is_ready then nextval('pgbaton.position_seq')
                 else (f.span).position + (f.job_id - (f.span).hi) end,
-            (f.span).key_position, null, null, (f.span).claimed_at, (f.span).started_at, f.retry_at, v_now,
-            (f.span).day, (f.span).queue_id, (f.span).lane_id,
-            n.state,
-            (f.span).attempt, (f.span).extra_attempts,
-            pgbaton._slot((f.span).policy, n.state, (f.span).claimed_at, (f.span).attempt, n.held_key, f.job_id),
-            f.is_ready, (f.span).singleton_key,
-            n.held_key, (f.span).worker_id, (f.span).policy
-        )::pgbaton.span as span
+            key_position => (f.span).key_position, lease_token => null, lease_until => null,
+            claimed_at => (f.span).claimed_at, started_at => (f.span).started_at, run_at => f.retry_at,
+            changed_at => v_now, day => (f.span).day, queue_id => (f.span).queue_id, lane_id => (f.span).lane_id,
+            state => n.state, attempt => (f.span).attempt, extra_attempts => (f.span).extra_attempts,
+            slot => pgbaton._slot(
+                (f.span).policy, n.state, (f.span).claimed_at, (f.span).attempt, n.held_key, f.job_id
+            ),
+            ready => f.is_ready, singleton_key => (f.span).singleton_key, held_key => n.held_key,
+            worker_id => (f.span).worker_id, policy => (f.span).policy
+        ) as span
         from failing as f
         cross join lateral (
             select

@@ -14,15 +14,20 @@ declare
     v_refused pgbaton.span[];
 begin
     v_refused := pgbaton._insert_spans(array(
-        select row(
-            s.lo, s.hi, s.position, s.key_position,
+        select pgbaton._make_span(
+            lo => s.lo, hi => s.hi, lane_position => s.position, key_position => s.key_position,
             -- After an expired lease, its worker may still report the job until it is claimed again.
-            case when b.state = 'unknown_retry' and s.lease_until < _reinsert_claimable.run_at then s.lease_token end,
-            null, s.claimed_at, s.started_at, coalesce(_reinsert_claimable.run_at, s.run_at), pgbaton._now(), s.day,
-            s.queue_id, s.lane_id, b.state, s.attempt, s.extra_attempts,
-            pgbaton._slot(s.policy, b.state, s.claimed_at, s.attempt, b.held_key, s.lo),
-            v_is_ready and not b.lacks_baton, s.singleton_key, b.held_key, s.worker_id, s.policy
-        )::pgbaton.span
+            lease_token => case
+                when b.state = 'unknown_retry' and s.lease_until < _reinsert_claimable.run_at then s.lease_token
+            end,
+            lease_until => null, claimed_at => s.claimed_at, started_at => s.started_at,
+            run_at => coalesce(_reinsert_claimable.run_at, s.run_at), changed_at => pgbaton._now(), day => s.day,
+            queue_id => s.queue_id, lane_id => s.lane_id, state => b.state, attempt => s.attempt,
+            extra_attempts => s.extra_attempts,
+            slot => pgbaton._slot(s.policy, b.state, s.claimed_at, s.attempt, b.held_key, s.lo),
+            ready => v_is_ready and not b.lacks_baton, singleton_key => s.singleton_key, held_key => b.held_key,
+            worker_id => s.worker_id, policy => s.policy
+        )
         from unnest(spans) as s
         -- A job that ran without the baton, because of key_limit or because set_fifo_mode was called while it ran, goes
         -- back to waiting in its key.

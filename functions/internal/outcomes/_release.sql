@@ -7,11 +7,14 @@ as $$
 begin
     perform pgbaton._reinsert_claimable(
         array(
-            select row(
-                s.lo, s.hi, s.position, s.key_position, null, null, s.claimed_at, s.started_at, null, null, s.day,
-                s.queue_id, s.lane_id, s.state, s.attempt - 1, coalesce(s.extra_attempts, 0), s.slot, s.ready,
-                s.singleton_key, s.held_key, s.worker_id, s.policy
-            )::pgbaton.span
+            select pgbaton._make_span(
+                lo => s.lo, hi => s.hi, lane_position => s.position, key_position => s.key_position,
+                lease_token => null, lease_until => null, claimed_at => s.claimed_at, started_at => s.started_at,
+                run_at => null, changed_at => null, day => s.day, queue_id => s.queue_id, lane_id => s.lane_id,
+                state => s.state, attempt => s.attempt - 1, extra_attempts => coalesce(s.extra_attempts, 0),
+                slot => s.slot, ready => s.ready, singleton_key => s.singleton_key, held_key => s.held_key,
+                worker_id => s.worker_id, policy => s.policy
+            )
             from unnest(spans) as s
         ),
         'retry', pgbaton._add_interval(pgbaton._now(), coalesce(run_in, '0'))

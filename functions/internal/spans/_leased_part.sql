@@ -6,9 +6,12 @@ create or replace function pgbaton._leased_part(
 returns pgbaton.span
 language sql immutable
 as $$
-    select row(
-        lo, hi, span.position + (hi - span.hi), span.key_position + (lo - span.lo), holder.lease_token,
-        holder.lease_until, holder.claimed_at, span.started_at, span.run_at, null, span.day, span.queue_id,
-        span.lane_id, state, 1, span.extra_attempts, null, false, span.singleton_key, null, holder.worker_id, null
-    )::pgbaton.span
+    select pgbaton._make_span(
+        lo => lo, hi => hi, lane_position => span.position + (hi - span.hi),
+        key_position => span.key_position + (lo - span.lo), lease_token => holder.lease_token,
+        lease_until => holder.lease_until, claimed_at => holder.claimed_at, started_at => span.started_at,
+        run_at => span.run_at, changed_at => null, day => span.day, queue_id => span.queue_id, lane_id => span.lane_id,
+        state => state, attempt => 1, extra_attempts => span.extra_attempts, slot => null, ready => false,
+        singleton_key => span.singleton_key, held_key => null, worker_id => holder.worker_id, policy => null
+    )
 $$;

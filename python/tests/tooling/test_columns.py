@@ -50,6 +50,17 @@ def test_writers_of_live_jobs_name_every_column_or_give_a_reason() -> None:
     assert left_out() == wanted
 
 
+def test_copies_of_a_span_name_every_column() -> None:
+    fields = columns_of_span() - {"position"} | {"lane_position"}
+    partial = {
+        file.stem
+        for file in _assemble.function_files(ROOT)
+        for call in file.read_text("utf-8").split("pgbaton._make_span(")[1:]
+        if fields - set(re.findall(r"(\w+) =>", call.partition(";")[0]))
+    }
+    assert partial == {"_make_span", "_add_job", "_complete_fifo", "_complete_late"}
+
+
 def test_every_policy_has_a_scenario() -> None:
     types = (ROOT / "sql" / "schema" / "10_types.sql").read_text("utf-8")
     [body] = re.findall(r"create type pgbaton\.queue_policy as enum \((.*?)\)", types, re.DOTALL)
