@@ -1,9 +1,10 @@
--- Leases the jobs of standard queues that _pick_jobs returned as his, lone_his, cut and cuts, and returns the rows that
--- it inserted into leased_span. Consecutive jobs of lone_his are merged into one span if they have the same lane and
--- day, so that individually enqueued jobs are cheap to complete. A null lease means that of each job's queue.
+-- Leases the jobs of standard queues that _pick_batch returned as plain_last_ids, mergeable_ids, cut_span and
+-- cut_spans, and returns the rows that it inserted into leased_span. Consecutive jobs of mergeable_ids are merged into
+-- one span if they have the same lane and day, so that individually enqueued jobs are cheap to complete. A null lease
+-- means that of each job's queue.
 create or replace function pgbaton._lease_spans(
-    his bigint[], lone_his bigint[], cut pgbaton.span, worker_id text, lease_token bigint, at timestamptz,
-    lease interval, cuts pgbaton.span[] default null
+    plain_last_ids bigint[], mergeable_ids bigint[], cut_span pgbaton.span, worker_id text, lease_token bigint,
+    at timestamptz, lease interval, cut_spans pgbaton.span[] default null
 )
 returns pgbaton.span[]
 language plpgsql volatile
@@ -15,12 +16,13 @@ declare
     v_leased pgbaton.span[];
     v_merged pgbaton.span[];
 begin
-    if cut.lo is null and cardinality(his || lone_his) = 1 then
-        delete from pgbaton.ready_span as s where s.hi = (his || lone_his)[1] returning s.* into cut;
-        his := null;
-    elsif cardinality(lone_his) > 0 then
+    if cut_span.lo is null and cardinality(plain_last_ids || mergeable_ids) = 1 then
+        delete from pgbaton.ready_span as s where s.hi = (plain_last_ids || mergeable_ids)[1]
+        returning s.* into cut_span;
+        plain_last_ids := null;
+    elsif cardinality(mergeable_ids) > 0 then
         with taken as (
-            delete from pgbaton.ready_span as s where s.hi = any (lone_his)
+            delete from pgbaton.ready_span as s where s.hi = any (mergeable_ids)
             returning s.lo, s.position, s.day, s.queue_id, s.lane_id
         ), marked as (
             select t.*, t.lo - row_number() over (partition by t.lane_id order by t.lo) as run from taken as t
@@ -42,11 +44,11 @@ begin
         )
         select array_agg(l::pgbaton.span) into v_merged from leased as l;
     end if;
-    if cardinality(his) > 0 then
-        with taken as (delete from pgbaton.ready_span as s where s.hi = any (his) returning s.*)
+    if cardinality(plain_last_ids) > 0 then
+        with taken as (delete from pgbaton.ready_span as s where s.hi = any (plain_last_ids) returning s.*)
         select array_agg(t::pgbaton.span) into v_spans from taken as t;
     end if;
-    foreach v_span in array case when cut.lo is null then v_spans else v_spans || cut end || cuts loop
+    foreach v_span in array case when cut_span.lo is null then v_spans else v_spans || cut_span end || cut_spans loop
         if lease is null then
             select q.lease into v_lease from pgbaton.queue as q where q.id = v_span.queue_id;
         end if;

@@ -1,5 +1,5 @@
--- The fast path of _pick_spans, for a standard queue without limits when there are no rewinds. It uses few and simple
--- statements, because starting a statement costs more than reading one row.
+-- The fast path of _pick_from_lanes, for a standard queue without limits when there are no rewinds. It uses few and
+-- simple statements, because starting a statement costs more than reading one row.
 -- If exactly one lane matches and its first unlocked span has batch_size jobs, it removes them from ready_span and
 -- returns them as cut, with the priority, job type and tags of the lane. The caller must lease them.
 -- If that span is too small or may be isolated, or there is none, it returns the lane in lanes, with the span's
@@ -11,7 +11,7 @@ create or replace function pgbaton._pick_from_one_lane(
 language plpgsql volatile
 as $$
 declare
-    v_step constant bigint := 1024 * least(batch_size, 16);  -- the same as in _pick_spans
+    v_step constant bigint := 1024 * least(batch_size, 16);  -- the same as in _pick_from_lanes
     v_lane_ids constant integer[] := array(
         select l.id from pgbaton.lane as l
         where l.queue_id = _pick_from_one_lane.queue_id and l.tenant = ''

@@ -1,5 +1,5 @@
--- Leases spans of keyed queues that _pick_spans has locked, and returns the updated rows. Leaves out a span whose key
--- is paused or has another job in slot 0.
+-- Leases spans of keyed queues that _pick_from_lanes has locked, and returns the updated rows. Leaves out a span whose
+-- key is paused or has another job in slot 0.
 -- lease: null uses the queue's. slots: from _free_key_slots; a span with a slot gives up its baton. Null if there are
 -- no limits.
 create or replace function pgbaton._lease_in_place(

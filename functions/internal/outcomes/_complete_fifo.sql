@@ -81,9 +81,7 @@ begin
         array_agg(n.key_position) filter (where n.lo is not null and n.address is null) as other_positions,
         array(select p.lane_id from promoted as p where p.ready) as lane_ids,
         (
-            select array_agg(pgbaton._make_span(
-                lo => h.lo, hi => h.hi, state => 'active'
-            ))
+            select array_agg(pgbaton._make_span(lo => h.lo, hi => h.hi, state => 'active'))
             from history as h
         ) as spans
     into v_done

@@ -21,7 +21,7 @@ declare
     v_new pgbaton.span[];
     v_spans pgbaton.span[];
     v_full_los bigint[];
-    v_passed integer[];  -- not null in the further rounds of _pick_round
+    v_passed integer[];  -- not null in the further rounds of _pick_next_round
 begin
     loop
         if v_runs_maintenance and v_passed is null then
@@ -29,7 +29,7 @@ begin
         elsif v_passed is null and pgbaton._event_floor() is not null then
             perform pgbaton._process_events();
         end if;
-        v_picked := pgbaton._pick_jobs(
+        v_picked := pgbaton._pick_batch(
             worker_id, queue_ids, plain_ids, limited_ids, job_types, types_by_queue, tags, batch_size, v_passed
         );
         if coalesce(v_picked.jobs, 0) = 0 then
@@ -49,15 +49,15 @@ begin
         v_token := coalesce(v_token, token_base + pgbaton._begin_lease(worker_id, queue_ids, lease));
         v_at := pgbaton._now();  -- after the pick, hence after the previous job of each key finished
         v_new := pgbaton._lease_spans(
-            v_picked.his, v_picked.lone_his, v_picked.cut, worker_id, v_token, v_at, coalesce(lease, queue_lease),
-            v_picked.cuts
+            v_picked.plain_last_ids, v_picked.mergeable_ids, v_picked.cut_span, worker_id, v_token, v_at,
+            coalesce(lease, queue_lease), v_picked.cut_spans
         );
-        if cardinality(v_picked.los) > 0 then
-            if v_picked.has_twins then
-                perform pgbaton._park_spans(v_picked.los);
+        if cardinality(v_picked.keyed_first_ids) > 0 then
+            if v_picked.has_repeated_key then
+                perform pgbaton._park_spans(v_picked.keyed_first_ids);
             end if;
             v_keyed := pgbaton._lease_keyed(
-                v_picked.los, limited_ids, worker_id, v_token, v_at, coalesce(lease, queue_lease)
+                v_picked.keyed_first_ids, limited_ids, worker_id, v_token, v_at, coalesce(lease, queue_lease)
             );
             v_new := v_new || v_keyed.spans;
             v_full_los := v_full_los || v_keyed.full_los;
@@ -69,7 +69,7 @@ begin
         if v_picked.turns is not null or v_picked.passed is not null then
             if pgbaton._count_jobs(v_new) < v_picked.jobs then
                 v_has_repeated := true;
-                perform pgbaton._park_spans(v_picked.los);
+                perform pgbaton._park_spans(v_picked.keyed_first_ids);
             end if;
             if v_picked.turns is not null and limited_ids is not null then
                 perform pgbaton._record_tenant_starts(v_picked.turns, v_new);
@@ -83,12 +83,12 @@ begin
             v_is_retry := true;
             continue;
         end if;
-        exit when v_picked.los is null or cardinality(v_new) = v_picked.jobs
+        exit when v_picked.keyed_first_ids is null or cardinality(v_new) = v_picked.jobs
             or pgbaton._count_jobs(v_new) = v_picked.jobs;
 
         -- Some keys were paused: take others instead.
         v_has_repeated := true;
-        perform pgbaton._park_spans(v_picked.los);
+        perform pgbaton._park_spans(v_picked.keyed_first_ids);
         batch_size := batch_size - pgbaton._count_jobs(v_new);
         if limited_ids is not null then
             queue_ids := pgbaton._remaining_queues(queue_ids, limited_ids, v_spans);

@@ -206,7 +206,7 @@ FAULTS = [
     ),
     Fault(
         "neighbours of different attempts are merged",
-        "_pick_spans",
+        "_pick_plain_spans",
         (
             (
                 "num_nonnulls(s.singleton_key, s.claimed_at, s.run_at)",
@@ -432,7 +432,7 @@ FAULTS = [
     ),
     Fault(
         "who is put off hides those behind it",
-        "_pick_spans",
+        "_pick_keyed_spans",
         (
             (
                 "v_later); continue;",

@@ -48,7 +48,7 @@ def test_no_function_calls_a_higher_layer():
 
 def test_a_call_to_a_higher_or_the_same_layer_is_noticed():
     assert upward_calls({"_detach_jobs": {"_sweep"}}) == {("_detach_jobs", "_sweep")}
-    assert upward_calls({"_pick_spans": {"_promote"}}) == {("_pick_spans", "_promote")}
+    assert upward_calls({"_pick_from_lanes": {"_promote"}}) == {("_pick_from_lanes", "_promote")}
 
 
 def test_a_module_is_no_higher_than_it_must_be():

@@ -1,11 +1,12 @@
 -- Locks the next batch_size claimable jobs that match a filter, through _pick_from_one_lane if that applies. The
--- results are those of _pick_spans, except that jobs is null if every queue is at its limits.
--- If a ring matches, this is one round of _pick_round, which explains passed, cuts and turns.
-create or replace function pgbaton._pick_jobs(
+-- results are those of _pick_from_lanes, except that jobs is null if every queue is at its limits.
+-- If a ring matches, this is one round of _pick_next_round, which explains passed, cut_spans and turns.
+create or replace function pgbaton._pick_batch(
     worker_id text, queue_ids integer[], plain_ids integer[], limited_ids integer[], job_types text[],
-    types_by_queue jsonb, tags text[], batch_size integer, inout passed integer[] default null, out his bigint[],
-    out lone_his bigint[], out cut pgbaton.span, out los bigint[], out jobs bigint, out has_twins boolean,
-    out permits pgbaton.permit[], out cuts pgbaton.span[], out turns pgbaton.taken_turn[]
+    types_by_queue jsonb, tags text[], batch_size integer, inout passed integer[] default null,
+    out plain_last_ids bigint[], out mergeable_ids bigint[], out cut_span pgbaton.span, out keyed_first_ids bigint[],
+    out jobs bigint, out has_repeated_key boolean, out permits pgbaton.permit[], out cut_spans pgbaton.span[],
+    out turns pgbaton.taken_turn[]
 )
 language plpgsql volatile
 as $$
@@ -27,8 +28,8 @@ begin
         and types_by_queue is null and v_event_floor is null and passed is null
     then
         v_found := pgbaton._pick_from_one_lane(queue_ids[1], job_types, tags, batch_size);
-        cut := v_found.cut;
-        if cut.lo is not null then
+        cut_span := v_found.cut;
+        if cut_span.lo is not null then
             jobs := batch_size;
             return;
         end if;
@@ -42,20 +43,20 @@ begin
         v_lanes := pgbaton._lane_starts(queue_ids, plain_ids, job_types, tags, v_event_floor, types_by_queue);
     end if;
     if 0 > any (v_lanes.lane_ids) or passed is not null then
-        v_turns := pgbaton._pick_round(v_lanes, limited_ids, batch_size, v_free, worker_id, tags, passed);
+        v_turns := pgbaton._pick_next_round(v_lanes, limited_ids, batch_size, v_free, worker_id, tags, passed);
         select
-            v_turns.passed, v_turns.his, v_turns.lone_his, v_turns.cuts, v_turns.los, v_turns.jobs, v_turns.has_twins,
-            v_turns.permits, v_turns.turns
-        into passed, his, lone_his, cuts, los, jobs, has_twins, permits, turns;
+            v_turns.passed, v_turns.plain_last_ids, v_turns.mergeable_ids, v_turns.cut_spans, v_turns.keyed_first_ids,
+            v_turns.jobs, v_turns.has_repeated_key, v_turns.permits, v_turns.turns
+        into passed, plain_last_ids, mergeable_ids, cut_spans, keyed_first_ids, jobs, has_repeated_key, permits, turns;
         return;
     end if;
-    v_picked := pgbaton._pick_spans(v_lanes, limited_ids, batch_size, v_free, worker_id);
-    his := v_picked.his;
-    lone_his := v_picked.lone_his;
-    cut := v_picked.cut;
-    los := v_picked.los;
+    v_picked := pgbaton._pick_from_lanes(v_lanes, limited_ids, batch_size, v_free, worker_id);
+    plain_last_ids := v_picked.plain_last_ids;
+    mergeable_ids := v_picked.mergeable_ids;
+    cut_span := v_picked.cut_span;
+    keyed_first_ids := v_picked.keyed_first_ids;
     jobs := v_picked.jobs;
-    has_twins := v_picked.has_twins;
+    has_repeated_key := v_picked.has_repeated_key;
     permits := v_picked.permits;
 end;
 $$;

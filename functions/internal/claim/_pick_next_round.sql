@@ -1,11 +1,13 @@
 -- One round of a claim whose lanes include rings. It serves the ring or the ordinary lanes that come first by priority
 -- and position.
 -- passed: the lanes and rings that have no more jobs for this claim. It is null in the result if that is all of them.
--- cuts: as cut of _pick_spans, one for each turn. turns: for _end_turns. The rest is as in _pick_spans.
-create or replace function pgbaton._pick_round(
+-- cut_spans: as cut_span of _pick_from_lanes, one for each turn. turns: for _end_turns. The rest is as in
+-- _pick_from_lanes.
+create or replace function pgbaton._pick_next_round(
     lanes pgbaton.lanes, limited_ids integer[], batch_size integer, free pgbaton.permit[], worker_id text, tags text[],
-    inout passed integer[], out his bigint[], out lone_his bigint[], out cuts pgbaton.span[], out los bigint[],
-    out jobs bigint, out has_twins boolean, out permits pgbaton.permit[], out turns pgbaton.taken_turn[]
+    inout passed integer[], out plain_last_ids bigint[], out mergeable_ids bigint[], out cut_spans pgbaton.span[],
+    out keyed_first_ids bigint[], out jobs bigint, out has_repeated_key boolean, out permits pgbaton.permit[],
+    out turns pgbaton.taken_turn[]
 )
 language plpgsql volatile
 as $$
@@ -48,14 +50,14 @@ begin
     end if;
 
     if v_first.lane_ids is not null and (v_first.heads[1] > v_head) is not true then
-        v_picked := pgbaton._pick_spans(v_lanes, limited_ids, batch_size, free, worker_id);
-        cuts := case when (v_picked.cut).lo is not null then array[v_picked.cut] end;
+        v_picked := pgbaton._pick_from_lanes(v_lanes, limited_ids, batch_size, free, worker_id);
+        cut_spans := case when (v_picked.cut_span).lo is not null then array[v_picked.cut_span] end;
         passed := passed || case when v_picked.jobs < batch_size then v_lanes.lane_ids end;
     elsif v_ring.id is not null then
-        v_picked := pgbaton._pick_turns(
+        v_picked := pgbaton._pick_from_ring(
             v_ring.id, v_ring.is_plain, v_ring.lane_ids, limited_ids, batch_size, free, worker_id, tags, passed
         );
-        cuts := v_picked.cuts;
+        cut_spans := v_picked.cut_spans;
         turns := v_picked.turns;
         passed := case when not lanes.lane_ids <@ v_picked.passed then v_picked.passed end;
     else
@@ -63,11 +65,11 @@ begin
         passed := null;
         return;
     end if;
-    his := v_picked.his;
-    lone_his := v_picked.lone_his;
-    los := v_picked.los;
+    plain_last_ids := v_picked.plain_last_ids;
+    mergeable_ids := v_picked.mergeable_ids;
+    keyed_first_ids := v_picked.keyed_first_ids;
     jobs := v_picked.jobs;
-    has_twins := v_picked.has_twins;
+    has_repeated_key := v_picked.has_repeated_key;
     permits := v_picked.permits;
 end;
 $$;

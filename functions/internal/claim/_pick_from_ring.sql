@@ -1,11 +1,12 @@
--- Serves the turns of a ring: each gives a share of the batch, through _pick_spans. first_ids: the lanes of its first
--- turns. The other arguments and the results are those of _pick_round; passed gains the ring if it has no more jobs.
--- It also holds the negated ids of lanes that yielded since the last job was taken. These do not yield again.
-create or replace function pgbaton._pick_turns(
+-- Serves the turns of a ring: each gives a share of the batch, through _pick_from_lanes. first_ids: the lanes of its
+-- first turns. The other arguments and the results are those of _pick_next_round; passed gains the ring if it has no
+-- more jobs. It also holds the negated ids of lanes that yielded since the last job was taken. These do not yield
+-- again.
+create or replace function pgbaton._pick_from_ring(
     ring_id integer, is_plain boolean, first_ids integer[], limited_ids integer[], batch_size integer,
-    free pgbaton.permit[], worker_id text, tags text[], inout passed integer[], out his bigint[], out lone_his bigint[],
-    out cuts pgbaton.span[], out los bigint[], out jobs bigint, out has_twins boolean, out permits pgbaton.permit[],
-    out turns pgbaton.taken_turn[]
+    free pgbaton.permit[], worker_id text, tags text[], inout passed integer[], out plain_last_ids bigint[],
+    out mergeable_ids bigint[], out cut_spans pgbaton.span[], out keyed_first_ids bigint[], out jobs bigint,
+    out has_repeated_key boolean, out permits pgbaton.permit[], out turns pgbaton.taken_turn[]
 )
 language plpgsql volatile
 as $$
@@ -21,7 +22,8 @@ declare
     v_turns cursor for
         select
             t.is_locked, t.lane_id, l.queue_id, l.tenant, h.watermark, h.start, h.head, h.head is not null
-            and not (v_has_holds and exists (select from pgbaton._paused_until(l.queue_id, l.tenant, v_now))) as is_open,
+            and not (v_has_holds and exists (select from pgbaton._paused_until(l.queue_id, l.tenant, v_now)))
+            as is_open,
             -- Concurrent producers may have duplicated the lane. The newest with a job uses the turn of all.
             -t.lane_id <> all (passed) and exists (
                 select from pgbaton.lane as n
@@ -33,10 +35,10 @@ declare
         from (
             select true as is_locked, f.lane_id from (
                 select n.lane_id from pgbaton.turn as n
-                where n.ring_id = _pick_turns.ring_id and n.lane_id <> all (passed)
-                    and n.position >= (select s.start from pgbaton._ring_start(_pick_turns.ring_id) as s)
+                where n.ring_id = _pick_from_ring.ring_id and n.lane_id <> all (passed)
+                    and n.position >= (select s.start from pgbaton._ring_start(_pick_from_ring.ring_id) as s)
                     and (tags = '{}' or (
-                        select l.tags @> _pick_turns.tags from pgbaton.lane as l where l.id = n.lane_id
+                        select l.tags @> _pick_from_ring.tags from pgbaton.lane as l where l.id = n.lane_id
                     ))
                 order by n.ring_id, n.position
                 for update skip locked
@@ -104,22 +106,22 @@ begin
         v_taken := 0;
         if v_wanted > 0 then
             -- The positions of a tenant lie far apart, so they do not tell how many dead rows its scan skips. Let
-            -- _pick_spans raise the watermark once in about 128 jobs, and after a rewind.
+            -- _pick_from_lanes raise the watermark once in about 128 jobs, and after a rewind.
             v_advances := v_turn.start < v_turn.watermark or random() * 128 < v_wanted;
-            v_picked := pgbaton._pick_spans(row(
+            v_picked := pgbaton._pick_from_lanes(row(
                 array[v_turn.lane_id], null, array[is_plain],
                 array[case when v_advances then v_turn.watermark else v_no_bound end],
                 array[case when v_advances then v_turn.start else v_no_bound end], array[v_turn.head]
             )::pgbaton.lanes, limited_ids, v_wanted::integer, free, worker_id);
             v_taken := v_picked.jobs;
             jobs := jobs + v_taken;
-            his := his || v_picked.his;
-            lone_his := lone_his || v_picked.lone_his;
-            los := los || v_picked.los;
-            has_twins := has_twins or v_picked.has_twins;
+            plain_last_ids := plain_last_ids || v_picked.plain_last_ids;
+            mergeable_ids := mergeable_ids || v_picked.mergeable_ids;
+            keyed_first_ids := keyed_first_ids || v_picked.keyed_first_ids;
+            has_repeated_key := has_repeated_key or v_picked.has_repeated_key;
             permits := v_picked.permits;
-            if (v_picked.cut).lo is not null then
-                cuts := cuts || v_picked.cut;
+            if (v_picked.cut_span).lo is not null then
+                cut_spans := cut_spans || v_picked.cut_span;
             end if;
         end if;
         v_is_spent := v_taken < v_wanted or v_taken is not distinct from v_capacity;
