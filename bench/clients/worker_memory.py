@@ -5,7 +5,7 @@ from __future__ import annotations
 import psycopg
 
 from pgbaton import Client, RunningJob, Worker
-from pgbaton._runtime.lifecycle import resident_memory
+from pgbaton._runtime.system.memory import resident_memory
 
 
 def early_and_late(dsn: str, jobs: int) -> tuple[int, int]:

@@ -1,8 +1,10 @@
 """pgbaton: a job queue inside PostgreSQL with strict order per key."""
 
-from pgbaton._util import launch as _launch  # noqa: F401 - comes before the slow imports
+# ruff: noqa: E402
+from pgbaton import _startup
 
-# isort: split
+_startup.guard_stop_signals()  # before the slow imports
+
 from pgbaton._serde.arguments import DEFAULT, Default, Interval, JobFilter, JobSearch, Json, NewJob
 from pgbaton._serde.codec import CodecError
 from pgbaton._util import log_filter as _log_filter

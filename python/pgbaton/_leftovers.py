@@ -10,12 +10,12 @@ from typing import TypeAlias
 
 from psycopg.errors import InvalidParameterValue
 
-from pgbaton._runtime.coding import Coding
-from pgbaton._runtime.context import Context
-from pgbaton._runtime.handlers import Handlers
-from pgbaton._runtime.hooks import Timer
+from pgbaton._runtime.handlers.coding import Coding
+from pgbaton._runtime.handlers.hooks import Timer
+from pgbaton._runtime.handlers.routing import Handlers
+from pgbaton._runtime.jobs.run import FIELDS, Run, RunningJob
 from pgbaton._runtime.outcomes import cleaned
-from pgbaton._runtime.running import FIELDS, Run, RunningJob
+from pgbaton._runtime.shared.context import Context
 from pgbaton.client import AsyncClient
 from pgbaton.errors import KeyRequired, NotPermitted, UnknownQueue
 from pgbaton.models import ClaimedJob

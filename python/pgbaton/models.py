@@ -12,7 +12,7 @@ from typing import Any, Literal, TypeVar, get_args, get_type_hints
 
 import psycopg
 
-from pgbaton._util.tenants import tenant_of
+from pgbaton._tenants import tenant_of
 from pgbaton.errors import IncompatibleServer
 
 __all__ = [

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 
 import psycopg
 
-from pgbaton._runtime.running import current_job
+from pgbaton._runtime.jobs.run import current_job
 from pgbaton._serde.arguments import (
     argument,
     check_duration,

@@ -13,7 +13,7 @@ from typing import Any, Generic, ParamSpec, TypeAlias, TypeVar, Unpack, get_type
 from uuid import UUID
 
 from pgbaton._client.producers import AsyncTarget, Target, producer_of
-from pgbaton._runtime.hooks import is_asynchronous, unbound
+from pgbaton._runtime.handlers.hooks import is_asynchronous, unbound
 from pgbaton._runtime.outcomes import UNSTORED, Rules, check_rules
 from pgbaton._serde.arguments import (
     JobOptions,

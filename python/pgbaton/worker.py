@@ -18,21 +18,21 @@ from typing import Any, TypeVar
 
 from pgbaton._connection.policy import Dsn, is_dsn_function
 from pgbaton._leftovers import ArgumentCheck, Code, leftover_checks
-from pgbaton._runtime.application import woken_by_signals
-from pgbaton._runtime.batches import BatchFunction
-from pgbaton._runtime.coding import Coding, Decode
-from pgbaton._runtime.handlers import Handlers
-from pgbaton._runtime.hooks import (
+from pgbaton._runtime.handlers.application import woken_by_signals
+from pgbaton._runtime.handlers.batch import BatchFunction
+from pgbaton._runtime.handlers.coding import Coding, Decode
+from pgbaton._runtime.handlers.hooks import (
     Failure,
     Hooks,
     as_context_manager,
     is_asynchronous,
 )
-from pgbaton._runtime.lifecycle import resident_memory
+from pgbaton._runtime.handlers.routing import Handlers
+from pgbaton._runtime.jobs.run import Handler, RunningJob, current_job
 from pgbaton._runtime.outcomes import Cancelled, Fail, Retry, Rules, Snooze, check_rules
-from pgbaton._runtime.running import Handler, RunningJob, current_job
 from pgbaton._runtime.settings import Counts, Default, Settings
 from pgbaton._runtime.supervisor import Supervisor
+from pgbaton._runtime.system.memory import resident_memory
 from pgbaton._serde.arguments import (
     Interval,
     argument,

@@ -22,6 +22,9 @@ from pgbaton._serde.arguments import (
 from pgbaton.errors import class_of
 from pgbaton.models import ClaimedJob, Exchange, JobReport, ReportedJob, _reader
 
+MAX_CLAIM = 100_000
+"""The largest claim that the server accepts."""
+
 Subscription: TypeAlias = tuple[str | None, str | None]
 """A queue and a job type; None matches all."""
 

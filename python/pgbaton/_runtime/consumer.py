@@ -9,20 +9,19 @@ from typing import Any
 import psycopg
 
 from pgbaton._client.calls import require_version
-from pgbaton._runtime.context import Context
-from pgbaton._runtime.executor import Executor
-from pgbaton._runtime.fetcher import Fetcher
-from pgbaton._runtime.health import Health
-from pgbaton._runtime.heartbeat import Heartbeat
-from pgbaton._runtime.lease_failures import LeaseFailures
-from pgbaton._runtime.lifecycle import GRACE
-from pgbaton._runtime.observers import Observers
-from pgbaton._runtime.pace import Pace
-from pgbaton._runtime.queues import Queues
-from pgbaton._runtime.renewer import Renewer
-from pgbaton._runtime.reporter import Reporter
-from pgbaton._runtime.subscriptions import Subscriptions
-from pgbaton._runtime.waiter import Waiter
+from pgbaton._runtime import timing
+from pgbaton._runtime.background.health import Health
+from pgbaton._runtime.background.heartbeat import Heartbeat
+from pgbaton._runtime.background.renewer import Renewer
+from pgbaton._runtime.claiming.fetcher import Fetcher
+from pgbaton._runtime.claiming.queues import Queues
+from pgbaton._runtime.claiming.subscriptions import Subscriptions
+from pgbaton._runtime.claiming.waiter import Waiter
+from pgbaton._runtime.execution.executor import Executor
+from pgbaton._runtime.execution.pace import Pace
+from pgbaton._runtime.reporting.failures import FailureHooks, LeaseFailures
+from pgbaton._runtime.reporting.reporter import Reporter
+from pgbaton._runtime.shared.context import Context
 
 OLDEST_DATABASE = "0.3.1.dev6"
 """The first version with all the arguments that a worker passes."""
@@ -34,15 +33,15 @@ class Consumer:
     def __init__(self, context: Context, queues: list[str]) -> None:
         self.context = context
         self.queues = Queues(context, queues)
-        self.observers = Observers(context)
-        self.reporter = Reporter(context, self.observers)
+        self.failure_hooks = FailureHooks(context)
+        self.reporter = Reporter(context, self.failure_hooks)
         self.pace = Pace(context.settings, context.handlers.can_wait(queues))
         self.executor = Executor(context, self.reporter, self.pace)
         self.renewer = Renewer(context, self.executor.expect_end)
         self.subscriptions = Subscriptions(context, self.executor.can_start)
         self.waiter = Waiter(context, self.queues, self.subscriptions)
         self.heartbeat = Heartbeat(context, queues)
-        self.lease_failures = LeaseFailures(context, queues, self.observers)
+        self.lease_failures = LeaseFailures(context, queues, self.failure_hooks)
         self._fetching: asyncio.Task[None] | None = None
         self._may_be_listed = False
 
@@ -108,24 +107,24 @@ class Consumer:
         )
         for step in (self.executor.interrupt, self.executor.abandon):
             step()
-            await asyncio.wait([fetching], timeout=GRACE)
+            await asyncio.wait([fetching], timeout=timing.GRACE)
         if fetching.done() and self.reporter.pending:  # the fetcher broke
             sending = context.spawn(self.reporter.send_alone(self.reporter.take()))
-            await asyncio.wait([sending], timeout=GRACE)
-        await asyncio.wait([context.spawn(self.lease_failures.finish())], timeout=GRACE)
-        if self.observers.running:
-            await asyncio.wait(self.observers.running, timeout=lifecycle.grace_period)
+            await asyncio.wait([sending], timeout=timing.GRACE)
+        await asyncio.wait([context.spawn(self.lease_failures.finish())], timeout=timing.GRACE)
+        if self.failure_hooks.running:
+            await asyncio.wait(self.failure_hooks.running, timeout=lifecycle.grace_period)
 
     async def _close(self) -> None:
         context = self.context
         self.renewer.close()
         for task in context.tasks:
             task.cancel()
-        self.executor.runner.close()
+        self.executor.pool.close()
         context.threads.close()
         await self._within_grace(*context.tasks)
         if context.app.hooks.at_thread_end:
-            await context.threads.ended(GRACE)
+            await context.threads.ended(timing.GRACE)
         if self._may_be_listed:
             await self._within_grace(context.spawn(self._unregister()))
         await self._within_grace(context.spawn(self.waiter.listener.close()))
@@ -143,7 +142,7 @@ class Consumer:
     async def _within_grace(self, *tasks: asyncio.Task[Any]) -> None:
         """Waits for the tasks, then cancels them, then aborts their connections."""
         late, rounds = set(tasks), 0
-        while late := late and (await asyncio.wait(late, timeout=GRACE))[1]:
+        while late := late and (await asyncio.wait(late, timeout=timing.GRACE))[1]:
             rounds += 1
             for task in late:
                 task.cancel()

@@ -16,18 +16,16 @@ from threading import Thread
 from typing import Any
 
 from pgbaton._connection.waiting import wait_for_event
-from pgbaton._runtime.application import Application, post
+from pgbaton._runtime import timing
+from pgbaton._runtime.background.health import Health, answering
+from pgbaton._runtime.background.timers import start_timers
 from pgbaton._runtime.consumer import Consumer
-from pgbaton._runtime.context import Context
-from pgbaton._runtime.handlers import Handlers
-from pgbaton._runtime.health import Health, answering
-from pgbaton._runtime.hooks import Hooks, LifespanTask
-from pgbaton._runtime.lifecycle import GRACE, Lifecycle
+from pgbaton._runtime.handlers.application import Application, post
+from pgbaton._runtime.handlers.hooks import Hooks, LifespanTask
+from pgbaton._runtime.handlers.routing import Handlers
 from pgbaton._runtime.settings import Counts, Settings
-from pgbaton._runtime.timers import start_timers
-
-LATE_RESTART = 5.0
-"""Seconds after max_jobs or max_memory from which a job that delays the restart is logged."""
+from pgbaton._runtime.shared.context import Context
+from pgbaton._runtime.shared.lifecycle import Lifecycle
 
 
 class Supervisor:
@@ -116,7 +114,7 @@ class Supervisor:
         await self.lifecycle.stopping.wait()
         starting.cancel()
         # Cancelled again at once, it would leave its call running on the server.
-        await asyncio.wait([starting], timeout=GRACE)
+        await asyncio.wait([starting], timeout=timing.GRACE)
         await asyncio.gather(*(consumer.shut_down() for consumer in self.consumers))
         counts: Counter[str] = Counter()
         for consumer in self.consumers:
@@ -147,7 +145,7 @@ class Supervisor:
     async def _explain_late_restart(self) -> None:
         """Logs once which job the restart waits for: the one that has run longest."""
         while await self.lifecycle.at_bound.wait():
-            if await wait_for_event(self.lifecycle.stopping, LATE_RESTART):
+            if await wait_for_event(self.lifecycle.stopping, timing.LATE_RESTART):
                 return
             if self.lifecycle.at_bound.is_set():
                 break

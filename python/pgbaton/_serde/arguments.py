@@ -18,8 +18,8 @@ from datetime import datetime, timedelta
 from enum import Enum
 from typing import Any, Final, TypeAlias, TypedDict
 
+from pgbaton import _tenants
 from pgbaton._serde.json_text import JsonText, write
-from pgbaton._util import tenants
 
 Json: TypeAlias = Any
 Interval: TypeAlias = timedelta | str
@@ -269,9 +269,9 @@ def with_tenant(tags: Iterable[str] | None, tenant: str | None) -> Iterable[str]
         return tags
     given = [] if tags is None else list(several(tags))
     with argument("tenant"):
-        own = tenants.tag_of(word(tenant))
+        own = _tenants.tag_of(word(tenant))
         for tag in given:
-            if isinstance(tag, str) and tag.startswith(tenants.PREFIX) and tag != own:
+            if isinstance(tag, str) and tag.startswith(_tenants.PREFIX) and tag != own:
                 raise ValueError(
                     f"{reprlib.repr(tenant)} contradicts the tag {reprlib.repr(tag)}: pass only one"
                 )

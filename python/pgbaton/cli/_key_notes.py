@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import psycopg
 
-from pgbaton._util import ignored_keys as _ignored_keys
+from pgbaton._client import ignored_keys as _ignored_keys
 from pgbaton.cli._text import one_line
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted, UnknownQueue

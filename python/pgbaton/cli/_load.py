@@ -12,11 +12,10 @@ from typing import Any, NamedTuple, cast
 import psycopg
 import typer
 
-from pgbaton._client import tracing
+from pgbaton._client import ignored_keys, ignored_tenants, tracing
 from pgbaton._client.payload_size import fitting
 from pgbaton._serde.arguments import NewJob, SingleJob, job_list, json_value, text
 from pgbaton._serde.json_text import write
-from pgbaton._util import ignored_keys, ignored_tenants
 from pgbaton._util.text import printable_json, sentence
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._hints import hint_of

@@ -7,8 +7,8 @@ from contextlib import suppress
 
 import psycopg
 
-from pgbaton._util.ignored_tenants import warning
-from pgbaton._util.tenants import tenant_of
+from pgbaton._client.ignored_tenants import warning
+from pgbaton._tenants import tenant_of
 from pgbaton.cli._errors import say
 from pgbaton.cli._key_notes import SAMPLE
 from pgbaton.client import Client

@@ -19,8 +19,8 @@ import psycopg
 import typer
 
 from pgbaton._connection.policy import retry_delays
-from pgbaton._runtime.restart import restart, run_reloading
-from pgbaton._runtime.retry import is_conflict, passes
+from pgbaton._connection.transient import is_conflict, passes
+from pgbaton._runtime.system.restart import restart, run_reloading
 from pgbaton._util.text import printable, sentence
 from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
 from pgbaton.cli._io import AsJson, Dsn, MaybeQueue, client_of, print_answer, print_rows

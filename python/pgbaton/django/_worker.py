@@ -9,8 +9,8 @@ from typing import Any
 from django.db import close_old_connections, connections
 from django.utils.module_loading import autodiscover_modules, import_string
 
-from pgbaton._runtime.hooks import Failure
-from pgbaton._runtime.running import RunningJob
+from pgbaton._runtime.handlers.hooks import Failure
+from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._serde.arguments import argument
 from pgbaton.django._connections import close_connections, dsn_of, pool_size, problem_of
 from pgbaton.django._framework import InvalidTaskBackend, normalize_json, task_backends

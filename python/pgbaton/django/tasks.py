@@ -18,9 +18,9 @@ from django.db import DEFAULT_DB_ALIAS, DatabaseError
 from django.utils import timezone
 from django.utils.module_loading import import_string
 
-from pgbaton._runtime.hooks import Failure
+from pgbaton._runtime.handlers.hooks import Failure
+from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import Cancelled, Fail, Snooze
-from pgbaton._runtime.running import RunningJob
 from pgbaton._serde.arguments import (
     SingleJob,
     argument,

@@ -26,7 +26,7 @@ from pyspark.sql.types import (
     TimestampType,
 )
 
-from pgbaton._util import tenants
+from pgbaton import _tenants
 from pgbaton.spark._compat import VariantType, error_condition, split_sort_order
 
 ColumnOrName: TypeAlias = Column | str
@@ -279,7 +279,7 @@ def _with_tenant(df: DataFrame, wanted: Wanted, tags: Column | None) -> Column:
     if not isinstance(wanted.tenant, str | Column):
         raise ValueError(f"tenant is {wanted.tenant!r:.100}: pass one Column or its name")
     [name] = _texts(df, wanted, "tenant")
-    tag = F.concat(F.lit(tenants.PREFIX), name.cast("binary").cast("string"))  # without collation
+    tag = F.concat(F.lit(_tenants.PREFIX), name.cast("binary").cast("string"))  # without collation
     own = F.array_compact(F.array(tag))
     return own if tags is None else F.concat(tags.cast("array<string>"), own)
 

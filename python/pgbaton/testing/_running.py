@@ -10,10 +10,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from pgbaton._client.protocol import Subscription
-from pgbaton._runtime.batches import Batch, group_of, jobs_per_slot, list_size
-from pgbaton._runtime.calling import outcome_without_call, run_async, run_sync
-from pgbaton._runtime.culprits import may_share_retry
-from pgbaton._runtime.hooks import Around, Failure, Surrounding
+from pgbaton._runtime.handlers.batch import Batch, group_of, jobs_per_slot, list_size
+from pgbaton._runtime.handlers.hooks import Around, Failure, Surrounding
+from pgbaton._runtime.handlers.invoke import outcome_without_call, run_async, run_sync
+from pgbaton._runtime.handlers.isolation import may_share_retry
+from pgbaton._runtime.jobs.pauses import Pauses
+from pgbaton._runtime.jobs.run import FIELDS, Run, RunningJob
 from pgbaton._runtime.outcomes import (
     Completed,
     Failed,
@@ -23,10 +25,8 @@ from pgbaton._runtime.outcomes import (
     Stopped,
     Unstarted,
 )
-from pgbaton._runtime.pauses import Pauses
-from pgbaton._runtime.reporter import REFUSALS
-from pgbaton._runtime.reports import count_of, failure_instead, report_of
-from pgbaton._runtime.running import FIELDS, Run, RunningJob
+from pgbaton._runtime.reporting.reporter import REFUSALS
+from pgbaton._runtime.reporting.translation import count_of, failure_instead, report_of
 from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
 from pgbaton.models import Exchange, JobState, ReportedJob
 from pgbaton.testing import _database

@@ -7,7 +7,7 @@ import shlex
 import psycopg
 import pytest
 
-from pgbaton._util import ignored_keys
+from pgbaton._client import ignored_keys
 
 LINES = '{"id": 1}\n{"id": 2}\n'
 

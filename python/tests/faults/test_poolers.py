@@ -16,7 +16,7 @@ from test_pgbouncer import bouncer_to
 
 from pgbaton import Client, Worker
 from pgbaton._connection import policy, tcp
-from pgbaton._runtime.database import Database
+from pgbaton._runtime.shared.database import Database
 
 pytestmark = pytest.mark.slow
 

@@ -31,7 +31,7 @@ def test_a_worker_asks_for_the_upgrade_that_it_needs(route):
 
 @routes(*TO_NEXT)
 def test_jobs_claimed_ahead_stay_in_order_during_an_upgrade(route, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.pace.HORIZON", 10.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.AHEAD_HORIZON", 10.0)
     dsn, keys = route.install(route.old, "ahead"), 300
     worker, client, is_over = Worker(dsn), Client(dsn), threading.Event()
     written, ahead, total, claims = [], [], 0, Counter()

@@ -4,9 +4,9 @@ import os
 import sys
 
 from pgbaton import Worker
-from pgbaton._runtime import pace
+from pgbaton._runtime import timing
 
-pace.HORIZON = 10.0  # handlers count as fast however busy the machine is
+timing.AHEAD_HORIZON = 10.0  # handlers count as fast however busy the machine is
 dsn, path = sys.argv[1:]
 journal = os.open(path, os.O_WRONLY | os.O_APPEND)
 worker = Worker(dsn)

@@ -8,7 +8,7 @@ from types import SimpleNamespace as Stub
 import pytest
 
 from pgbaton import Worker, task
-from pgbaton._runtime import advice
+from pgbaton._runtime.claiming import advice
 
 
 def events(caplog, name):

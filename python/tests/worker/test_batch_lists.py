@@ -9,7 +9,7 @@ import pytest
 from workers import running, wait_for_state, wait_until
 
 from pgbaton import Counts, Worker
-from pgbaton._runtime.lists import Lists
+from pgbaton._runtime.execution.list_builder import ListBuilder
 from pgbaton.testing import run_jobs
 
 pytestmark = pytest.mark.slow
@@ -33,7 +33,7 @@ def active(conn):
 
 @pytest.fixture
 def long_slices(monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.executor.KEY_BATCH_SLICE", 600.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.KEY_BATCH_SLICE", 600.0)
 
 
 @pytest.mark.parametrize(
@@ -77,8 +77,10 @@ def test_lists_share_the_worker_with_other_handlers(dsn, client, settings):
 
 def test_short_lists_do_not_keep_later_ones_short(dsn, client, conn, monkeypatch):
     # However busy the machine is, no call counts as slow.
-    note_call = Lists.note_call
-    monkeypatch.setattr(Lists, "note_call", lambda self, handler, _: note_call(self, handler, 600))
+    note_call = ListBuilder.note_call
+    monkeypatch.setattr(
+        ListBuilder, "note_call", lambda self, handler, _: note_call(self, handler, 600)
+    )
     worker, sizes = Worker(dsn, capacity=6), []
     gates = [threading.Event() for _ in range(6)]
 

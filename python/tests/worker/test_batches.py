@@ -127,7 +127,7 @@ def test_completing_a_later_job_of_a_key_batch_in_its_handler_costs_no_attempt(d
 
 
 def test_a_key_batch_gives_its_slot_to_other_keys(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.executor.KEY_BATCH_SLICE", 0.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.KEY_BATCH_SLICE", 0.0)
     worker, seen = Worker(dsn, capacity=1, key_batch_size=10), []
     worker.handler("orders")(lambda job: seen.append((job.singleton_key, job.attempt)))
     client.set_queue_limits("orders", rate_count=6, rate_interval=timedelta(hours=1))

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.handover.PATIENCE", 0.05)
+    monkeypatch.setattr("pgbaton._runtime.timing.LOOP_PATIENCE", 0.05)
 
 
 def blocker(worker, queue="mail"):
@@ -59,7 +59,7 @@ def test_async_jobs_go_back_and_others_go_on(dsn, client, caplog, kind, types):
 
 
 def test_a_job_that_never_started_does_not_time_out(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.handover.PATIENCE", 600.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.LOOP_PATIENCE", 600.0)
     release = blocker(worker := Worker(dsn))
     worker.handler("mail", timeout=timedelta(seconds=0.5))(nothing)
     ids = [client.enqueue_job("mail", job_type=kind) for kind in ("block", "timed")]

@@ -13,10 +13,10 @@ from invariants import assert_sound
 from workers import consumer_of, running, wait_for_state, wait_until
 
 from pgbaton import Client, Worker
-from pgbaton._runtime.pace import Pace
-from pgbaton._runtime.registry import Registry
-from pgbaton._runtime.running import FIELDS, Handler, Run, RunningJob
-from pgbaton._runtime.slots import Slot
+from pgbaton._runtime.execution.pace import Pace
+from pgbaton._runtime.jobs.registry import Registry
+from pgbaton._runtime.jobs.run import FIELDS, Handler, Run, RunningJob
+from pgbaton._runtime.jobs.slots import Slot
 from pgbaton.models import ReportedJob
 
 
@@ -27,12 +27,12 @@ def states(conn) -> Counter:
 @pytest.fixture
 def eager(monkeypatch):
     """Handlers count as fast however busy the machine is."""
-    monkeypatch.setattr("pgbaton._runtime.pace.HORIZON", 10.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.AHEAD_HORIZON", 10.0)
 
 
 @pytest.fixture
 def patient(monkeypatch, eager):
-    monkeypatch.setattr("pgbaton._runtime.executor.HOLD", 60.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.AHEAD_HOLD", 60.0)
 
 
 def test_the_client_reads_leases_and_refusals(client: Client) -> None:

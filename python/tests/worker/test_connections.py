@@ -25,7 +25,7 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from workers import Proxy, Running, running, terminate_all, wait_for_state, wait_until
 
 from pgbaton import AsyncClient, Client, RunningJob, Worker
-from pgbaton._runtime import timers
+from pgbaton._runtime.background import timers
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
 
@@ -365,7 +365,7 @@ def test_one_of_many_workers_runs_maintenance_each_minute(
 
 
 def test_jobs_run_during_slow_maintenance(dsn, client, monkeypatch):
-    monkeypatch.setattr(timers, "SLOW_TIMER", 0)
+    monkeypatch.setattr("pgbaton._runtime.timing.SLOW_TIMER", 0)
     monkeypatch.setattr(timers, "seconds_to_maintenance", lambda now: 0.05)
     calls = []
 

@@ -23,9 +23,9 @@ from workers import consumer_of, running, wait_for_state, wait_until
 
 import pgbaton
 from pgbaton import Client, JobInfo, RunningJob, Worker
+from pgbaton._runtime.handlers.processes import Child
+from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.outcomes import Outcome, message_of
-from pgbaton._runtime.processes import Child
-from pgbaton._runtime.running import Run
 
 HOUR = timedelta(hours=1)
 
@@ -329,7 +329,7 @@ def test_a_worker_makes_do_with_the_threads_that_it_can_have(
         threads.add(threading.current_thread().name)
         time.sleep(0.02)
 
-    monkeypatch.setattr("pgbaton._runtime.threads.Thread", Scarce)
+    monkeypatch.setattr("pgbaton._runtime.handlers.threads.Thread", Scarce)
     client.enqueue_batch("mail", range(30))
     assert worker.run(burst=True).completed == 30
     assert threads == {"pgbaton-1", "pgbaton-2"}
@@ -535,7 +535,7 @@ def test_the_death_of_an_idle_process_fails_no_job(dsn: str, client: Client) -> 
     with running(worker):
         job_id = client.enqueue_job("mail", "pid", max_attempts=1)
         wait_for_state(client, job_id, "completed")
-        [child] = consumer_of(worker).executor.runner._processes._idle
+        [child] = consumer_of(worker).executor.pool._processes._idle
         os.kill(client.get_job(job_id).result, signal.SIGKILL)
         wait_until(lambda: not child.is_alive)
         after = client.enqueue_job("mail", "fine", max_attempts=1)

@@ -100,7 +100,7 @@ def test_the_other_jobs_complete_long_before_their_last_attempt(dsn, client, how
 
 
 def test_a_list_is_split_when_its_thread_returns_long_after_the_timeout(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.executor.HUNG_AFTER", 0.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.HUNG_AFTER", 0.0)
     worker = Worker(dsn)
 
     @worker.batch_handler("mail", max_size=4, timeout=timedelta(seconds=0.3))
@@ -179,7 +179,7 @@ def test_a_stop_during_a_trial_loses_no_outcome(dsn, client):
 
 
 def test_a_key_has_full_lists_again_after_an_outage(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.executor.KEY_BATCH_SLICE", 600.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.KEY_BATCH_SLICE", 600.0)
     worker, sizes = Worker(dsn, key_batch_size=20), []
 
     @worker.batch_handler("orders", max_size=20, key_batches=True)

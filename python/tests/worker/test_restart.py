@@ -40,7 +40,7 @@ def events(caplog, event):
 @pytest.mark.parametrize("queue", ["mail", "orders"])
 @pytest.mark.parametrize("bound", [{"max_jobs": 1}, {"max_memory": 1}], ids=str)
 def test_nothing_is_claimed_beside_a_long_job(dsn, client, monkeypatch, caplog, bound, queue):
-    monkeypatch.setattr("pgbaton._runtime.supervisor.LATE_RESTART", 0.3)
+    monkeypatch.setattr("pgbaton._runtime.timing.LATE_RESTART", 0.3)
     caplog.set_level(logging.WARNING)
     worker = Worker(dsn, capacity=2, queue_capacity={"orders": 1}, **bound)
     has_begun, may_end = threading.Event(), threading.Event()

@@ -31,7 +31,7 @@ from pgbaton import (
     Worker,
     task,
 )
-from pgbaton._runtime.queues import Queues
+from pgbaton._runtime.claiming.queues import Queues
 
 HOUR = timedelta(hours=1)
 
@@ -135,7 +135,7 @@ def test_a_burst_waits_a_while_for_a_locked_job(
         return answers[-1]
 
     monkeypatch.setattr(AsyncClient, "report_and_claim", counted)
-    monkeypatch.setattr("pgbaton._runtime.fetcher.BURST_TIMEOUT", 0.3)
+    monkeypatch.setattr("pgbaton._runtime.timing.BURST_TIMEOUT", 0.3)
     worker.handler("mail")(lambda job: None)
     with Clock(conn):
         client.enqueue_job("mail", delay=delay)
@@ -260,7 +260,7 @@ def test_a_missing_queue_is_waited_for_while_the_others_go_on(
     listen: bool,
     role: str | None,
 ) -> None:
-    monkeypatch.setattr("pgbaton._runtime.queues.SUSPENSION", 0.2)
+    monkeypatch.setattr("pgbaton._runtime.timing.QUEUE_SUSPENSION", 0.2)
     as_role = psycopg.conninfo.make_conninfo(dsn, options=f"-c role={role}") if role else dsn
     worker = Worker(as_role, listen=listen)
     for queue in ("mail", "later", "also later"):
@@ -286,7 +286,7 @@ def test_a_missing_queue_is_waited_for_while_the_others_go_on(
 def test_a_worker_of_missing_queues_only_waits_and_stops(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("pgbaton._runtime.queues.SUSPENSION", 0.2)
+    monkeypatch.setattr("pgbaton._runtime.timing.QUEUE_SUSPENSION", 0.2)
     worker = Worker(dsn)
     worker.handler("later")(lambda job: None)
     with running(worker) as it:

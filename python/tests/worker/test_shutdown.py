@@ -211,7 +211,7 @@ def test_claimed_but_unstarted_jobs_are_released(
 
 @pytest.mark.parametrize("end", ["stopped", "cancelled"])
 def test_a_queued_async_job_does_not_start_after_stop_or_cancel(dsn, client, monkeypatch, end):
-    monkeypatch.setattr("pgbaton._runtime.handover.PATIENCE", 600.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.LOOP_PATIENCE", 600.0)
     seen = []
     worker = Worker(dsn)
     first, second = client.enqueue_batch("mail", range(2))

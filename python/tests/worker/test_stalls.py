@@ -12,7 +12,7 @@ from outages import BlackHole, outage
 from workers import PATIENCE, running, terminate_all, wait_for_state, wait_until
 
 from pgbaton import Client, UnknownQueue, Worker
-from pgbaton._runtime.health import answer
+from pgbaton._runtime.background.health import answer
 
 pytestmark = pytest.mark.slow
 
@@ -53,7 +53,7 @@ def test_an_unresponsive_connection_is_replaced(client, proxy, monkeypatch, capl
 def test_a_waiting_call_is_left_alone_but_shows_in_readiness(
     dsn, client, conn, monkeypatch, caplog
 ):
-    monkeypatch.setattr("pgbaton._runtime.database.SLOW_CALL", 1)
+    monkeypatch.setattr("pgbaton._runtime.timing.SLOW_CALL", 1)
     worker = Worker(dsn, poll_every=SECOND / 10)
     worker.handler("mail")(lambda job: None)
     with running(worker):
@@ -103,7 +103,7 @@ def test_leases_are_renewed_despite_stalls(client, proxy, trouble, request):
 
 
 def test_hung_threads_are_replaced_up_to_a_bound(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.executor.HUNG_AFTER", 0.05)
+    monkeypatch.setattr("pgbaton._runtime.timing.HUNG_AFTER", 0.05)
     worker, release = Worker(dsn, capacity=1), threading.Event()
     worker.handler("mail", "hang", timeout=SECOND / 2)(lambda job: release.wait(PATIENCE))
     worker.handler("mail")(lambda job: None)
@@ -118,7 +118,7 @@ def test_hung_threads_are_replaced_up_to_a_bound(dsn, client, monkeypatch):
 
 
 def test_a_key_that_a_hung_thread_blocks_fails_liveness(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.slots.BLOCKED_KEY_LIMIT", 0)
+    monkeypatch.setattr("pgbaton._runtime.timing.BLOCKED_KEY_LIMIT", 0)
     worker, release = Worker(dsn, lease=SECOND), threading.Event()
     worker.handler("orders", timeout=SECOND / 2)(lambda job: release.wait(PATIENCE))
     client.enqueue_job("orders", singleton_key="a")
@@ -129,7 +129,7 @@ def test_a_key_that_a_hung_thread_blocks_fails_liveness(dsn, client, monkeypatch
 
 @pytest.mark.parametrize("own", [None, {"bad": 1}])
 def test_an_error_of_one_queue_spares_the_others(own_dsn, monkeypatch, caplog, own):
-    monkeypatch.setattr("pgbaton._runtime.queues.SUSPENSION", 0.2)
+    monkeypatch.setattr("pgbaton._runtime.timing.QUEUE_SUSPENSION", 0.2)
     worker = Worker(own_dsn, queue_capacity=own)
     with psycopg.connect(own_dsn, autocommit=True) as conn:
         client = Client(connection=conn)

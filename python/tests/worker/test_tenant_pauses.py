@@ -82,8 +82,8 @@ def test_jobs_on_their_way_to_the_loop_go_back_and_do_not_count(dsn, client, ten
 @pytest.mark.parametrize("scope", ["tenant", "queue"])
 @pytest.mark.parametrize("queue", ["mail", "orders"])
 def test_jobs_claimed_ahead_go_back_in_order(dsn, client, conn, monkeypatch, queue, scope):
-    monkeypatch.setattr("pgbaton._runtime.pace.HORIZON", 10.0)
-    monkeypatch.setattr("pgbaton._runtime.executor.HOLD", 60.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.AHEAD_HORIZON", 10.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.AHEAD_HOLD", 60.0)
     for tenant in "ab":
         keys = [f"{tenant} {n}" for n in range(400)] if queue == "orders" else None
         client.enqueue_batch(queue, range(400), keys, tenant=tenant)
@@ -118,7 +118,7 @@ def test_a_claim_in_flight_starts_no_job_of_the_tenant(dsn, client, monkeypatch)
         exchange = await claim(*arguments)
         if any(job.payload == "late" for job in exchange.jobs):
             is_in_flight.set()
-            wait_until(lambda: consumer_of(worker).executor.runner._ended)
+            wait_until(lambda: consumer_of(worker).executor.pool._ended)
         return exchange
 
     @worker.handler("mail")
@@ -140,7 +140,7 @@ def test_a_claim_in_flight_starts_no_job_of_the_tenant(dsn, client, monkeypatch)
 
 
 def test_the_key_batches_of_the_tenant_end(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.executor.KEY_BATCH_SLICE", 60.0)
+    monkeypatch.setattr("pgbaton._runtime.timing.KEY_BATCH_SLICE", 60.0)
     for tenant, key in ("ax", "ay", "bz"):
         client.enqueue_batch("orders", range(3), [key] * 3, tenant=tenant)
     worker, all_run = Worker(dsn, key_batch_size=3), threading.Barrier(3, timeout=60)

@@ -21,15 +21,15 @@ from typing import Any, NoReturn
 import psycopg
 from pyspark import cloudpickle
 
-from pgbaton._runtime.application import post
 from pgbaton._runtime.frames import is_raised_by_us, report_of
-from pgbaton._runtime.hooks import as_context_manager, is_asynchronous
-from pgbaton._runtime.lifecycle import resident_memory
+from pgbaton._runtime.handlers.application import post
+from pgbaton._runtime.handlers.hooks import as_context_manager, is_asynchronous
+from pgbaton._runtime.jobs.registry import REGISTRY
 from pgbaton._runtime.outcomes import cleaned, message_of
-from pgbaton._runtime.output import buffer_by_line, flush_files, flush_output
-from pgbaton._runtime.registry import REGISTRY
-from pgbaton._runtime.restart import finalize
 from pgbaton._runtime.supervisor import Supervisor
+from pgbaton._runtime.system.memory import resident_memory
+from pgbaton._runtime.system.output import buffer_by_line, flush_files, flush_output
+from pgbaton._runtime.system.restart import finalize
 from pgbaton.spark._work.daemons import working_daemons
 from pgbaton.spark._work.notices import Notice
 from pgbaton.spark._work.shipping import Accumulators, forget_shared_variables

@@ -28,6 +28,7 @@ from pyspark.sql.types import (
     StructType,
 )
 
+from pgbaton._client.protocol import MAX_CLAIM
 from pgbaton.spark._compat import VariantType
 from pgbaton.spark._dsn import HAS_PROGRESS, Target
 from pgbaton.spark._errors import (
@@ -43,8 +44,6 @@ from pgbaton.spark._work.buckets import id_buckets, key_buckets, read_buckets
 from pgbaton.spark._work.isolation import cohorts_of, one_cohort, task_failure
 from pgbaton.spark._workers import require_workers
 
-# The largest claim that report_and_claim accepts.
-MOST_OF_A_CLAIM = 100_000
 STATEMENT_JOBS = 5_000
 STATEMENT_CHARACTERS = 16 * 2**20
 ERROR_CHARACTERS = 2**20  # what the database keeps
@@ -165,7 +164,7 @@ def claim(
         before = -1
         while before < len(batches) < n:
             before = len(batches)
-            size = min(n - before, MOST_OF_A_CLAIM)
+            size = min(n - before, MAX_CLAIM)
             given = [name, Jsonb(subscriptions), list(tags), size, lease, key_batch_size]
             # Binary, because the text of an interval depends on IntervalStyle.
             rows = connection.execute(CLAIM, given, binary=True)

@@ -12,7 +12,7 @@ import psycopg
 from pyspark.errors import PythonException
 
 from pgbaton._connection.idle import LOCKED_POLL
-from pgbaton._runtime.retry import passes
+from pgbaton._connection.transient import passes
 from pgbaton._util.text import printable_lines
 from pgbaton.spark._errors import advice_for
 from pgbaton.spark._remaining import UNFINISHED, count

@@ -13,8 +13,8 @@ from pyspark.sql.types import DataType
 
 from pgbaton._client.protocol import NarrowedSubscription, Subscription
 from pgbaton._connection.policy import Dsn
-from pgbaton._runtime.hooks import is_asynchronous
-from pgbaton._runtime.subscriptions import list_options
+from pgbaton._runtime.claiming.subscriptions import list_options
+from pgbaton._runtime.handlers.hooks import is_asynchronous
 from pgbaton.spark._work.shipping import is_importable
 from pgbaton.spark._work.values import SparkWorker
 from pgbaton.tasks import Task, copy_of

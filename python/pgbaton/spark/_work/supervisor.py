@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 import psycopg
 
-from pgbaton._runtime.retry import passes
+from pgbaton._connection.transient import passes
 from pgbaton._util.text import sentence
 from pgbaton.client import Client
 from pgbaton.spark._collector import spare_imports

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 
-from pgbaton._runtime.running import Run, RunningJob
-from pgbaton._runtime.slots import Slot
+from pgbaton._runtime.jobs.run import Run, RunningJob
+from pgbaton._runtime.jobs.slots import Slot
 from pgbaton.spark._work.notices import Notice
 
 

@@ -11,9 +11,9 @@ from typing import Any, NoReturn
 from pyspark.sql.types import DataType
 
 from pgbaton._connection.policy import Dsn
-from pgbaton._runtime.coding import Coding, set_payload
+from pgbaton._runtime.handlers.coding import Coding, set_payload
+from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import NOT_AWAITED, Fail, UnstorableResult
-from pgbaton._runtime.running import RunningJob
 from pgbaton.spark._work.payloads import DecimalLoader, Mismatch, typed
 from pgbaton.spark._work.results import builtin, result_text
 from pgbaton.tasks import Task

@@ -15,7 +15,7 @@ from typing import Any
 
 import psycopg
 
-from pgbaton._util import ignored_keys, ignored_tenants
+from pgbaton._client import ignored_keys, ignored_tenants
 from pgbaton.spark import _options
 from pgbaton.spark._compat import WriterCommitMessage
 from pgbaton.spark._dsn import Target

@@ -9,7 +9,7 @@ from typing import Any
 import psycopg
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from pgbaton._runtime.restart import restart, run_reloading
+from pgbaton._runtime.system.restart import restart, run_reloading
 from pgbaton._util.extras import MissingExtra
 from pgbaton._util.text import printable, sentence
 from pgbaton.django._connections import what_to_run

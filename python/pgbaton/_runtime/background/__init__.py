@@ -1,0 +1,1 @@
+"""What goes on beside the claim loop: renewals, heartbeats, timers and probes."""

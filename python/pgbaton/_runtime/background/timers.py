@@ -1,0 +1,65 @@
+"""Recurring calls of a worker: maintenance, and the timers of periodic tasks."""
+
+from __future__ import annotations
+
+import random
+import time
+from functools import partial
+
+import psycopg
+
+from pgbaton._client.aio.client import AsyncClient
+from pgbaton._connection.transient import passes
+from pgbaton._connection.waiting import wait_for_event
+from pgbaton._runtime import timing
+from pgbaton._runtime.handlers.hooks import Timer
+from pgbaton._runtime.shared.context import Context
+from pgbaton._runtime.shared.log import log
+
+MINUTE = 60.0
+
+
+async def start_timers(context: Context) -> None:
+    """A burst runs maintenance before its first claim, so that due schedules have their jobs."""
+    database, settings = context.database, context.settings
+    for timer in context.app.hooks.timers:
+        seconds = await database.retrying(partial(timer, database.client))
+        context.spawn(_repeat(context, timer, seconds))
+    if settings.maintenance:
+        seconds = random.uniform(0, 2)  # noqa: S311
+        if settings.burst:
+            seconds = await database.retrying(partial(maintain, database.client, False))
+        context.spawn(_repeat(context, maintain, seconds))
+
+
+async def _repeat(context: Context, timer: Timer, seconds: float) -> None:
+    database = context.database
+    while not await wait_for_event(context.lifecycle.stopping, seconds):
+        began = time.monotonic()
+        try:
+            seconds = await database.retrying(partial(timer, database.client))
+        except Exception:
+            log.exception("the timer %r failed", timer, extra={"pgbaton_event": "timer"})
+            seconds = MINUTE
+        if database is context.timer_database:
+            await database.disconnect()
+        elif time.monotonic() - began > timing.SLOW_TIMER:
+            database = context.timer_database
+
+
+async def maintain(client: AsyncClient, once_a_minute: bool = True) -> float:
+    """Jobs go on even if maintenance is refused or broken."""
+    extra = {"pgbaton_event": "maintenance"}
+    try:
+        if failed := (await client.run_maintenance(once_a_minute=once_a_minute)).get("failed"):
+            log.error("run_maintenance failed in part: %s", failed, extra=extra)
+    except psycopg.Error as error:
+        if passes(error):
+            raise
+        log.error("run_maintenance failed: %s", error, extra=extra)
+    return seconds_to_maintenance(time.time())
+
+
+def seconds_to_maintenance(now: float) -> float:
+    """To just after the next full minute, when schedules are due; jitter spreads the workers."""
+    return MINUTE - now % MINUTE + random.uniform(0, 2)  # noqa: S311

@@ -1,0 +1,1 @@
+"""The claim loop: what to ask the server for, and when."""

@@ -1,0 +1,138 @@
+"""Which of a consumer's queues can be claimed from, so that an error of one spares the others."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+from math import inf
+
+import psycopg
+
+from pgbaton._runtime import timing
+from pgbaton._runtime.handlers.batch import jobs_per_slot
+from pgbaton._runtime.jobs.run import Handler
+from pgbaton._runtime.settings import Default
+from pgbaton._runtime.shared.context import Context
+from pgbaton._runtime.shared.log import describe
+from pgbaton.errors import NotPermitted, QueueExists, UnknownQueue
+from pgbaton.models import QueuePolicy
+
+CONFIGURATION_ERRORS = ("22", "42")
+"""SQLSTATE classes: a bad argument, or a missing privilege or function."""
+
+
+class Queues:
+    """When a claim raises, each of its queues is tried alone; those that fail are suspended."""
+
+    def __init__(self, context: Context, names: list[str]) -> None:
+        self.names = names
+        self.errors: dict[str, Exception] = {}
+        self._context = context
+        self._retry_at: dict[str, float] = {}
+        self._has_claimed = False
+
+    @property
+    def healthy(self) -> list[str]:
+        return [name for name in self.names if name not in self._retry_at]
+
+    @property
+    def seconds_to_retry(self) -> float:
+        return max(0.0, min(self._retry_at.values(), default=inf) - time.monotonic())
+
+    def to_retry(self) -> list[str]:
+        """A queue that is due for a claim of its own, if there is one."""
+        now = time.monotonic()
+        return [name for name, at in self._retry_at.items() if at <= now][:1]
+
+    async def load(self) -> None:
+        """Tells the log which queues are FIFO, if the role may list queues."""
+        with suppress(psycopg.errors.InsufficientPrivilege, NotPermitted):
+            queues = await self._context.database.client.list_queues()
+            fifo = {info.queue: info for info in queues if info.policy is QueuePolicy.FIFO}
+            self._context.log.fifo_queues = fifo
+
+    async def check_list_sizes(self) -> None:
+        """Warns of settings that keep a batch handler's lists below its max_size."""
+        context = self._context
+        for name in self.names:
+            for handler in context.handlers.of_queue(name):
+                if (size := handler.max_size) is None or isinstance(size, Default):
+                    continue
+                bounds = await self._list_bounds(name, handler)
+                setting = min(bounds, key=bounds.__getitem__)
+                if bounds[setting] < size:
+                    message = (
+                        f"cannot fill the lists of queue {name} to their max_size of {size}:"
+                        f" {setting} allows {bounds[setting]} jobs"
+                    )
+                    context.log.worker(logging.WARNING, "short lists", message)
+
+    async def create_missing(self) -> None:
+        with suppress(psycopg.errors.InsufficientPrivilege, NotPermitted):  # claims will report it
+            known = {info.queue for info in await self._context.database.client.list_queues()}
+            for name in sorted(set(self.names) - known):
+                await self._create(name)
+
+    async def note_claim(self, names: list[str], errors: Mapping[str, psycopg.Error]) -> None:
+        self._has_claimed = True
+        for name in names:
+            if name in errors:
+                await self._suspend(name, errors[name])
+            elif self._retry_at.pop(name, None) is not None:
+                self._context.wake.set()  # the claim did not cover the others
+                if self.errors.pop(name, None) is not None:
+                    with suppress(psycopg.Error):
+                        await self.load()
+
+    async def note_error(self, names: list[str], error: Exception) -> None:
+        """Records a claim's error, and raises it if it shows that the worker is misconfigured."""
+        if len(names) > 1:
+            self._retry_at.update(dict.fromkeys(names, 0.0))
+            return
+        code = (error.sqlstate or "") if isinstance(error, psycopg.Error) else "22"
+        if not self._has_claimed and code[:2] in CONFIGURATION_ERRORS:
+            refused = self._context.lifecycle.refused_queues
+            refused.update(names)
+            if refused == set(self._context.handlers.queues):
+                raise error
+        await self._suspend(names[0], error)
+
+    async def _list_bounds(self, name: str, handler: Handler) -> dict[str, float]:
+        """The longest list that each setting allows."""
+        settings = self._context.settings
+        per_key = settings.key_batch_size if handler.key_batches else 1
+        slots = settings.capacity * jobs_per_slot(handler, settings.capacity)
+        capacity = "queue_capacity" if name in settings.queue_capacity else "capacity"
+        bounds = {capacity: slots * per_key, "max_jobs": settings.max_jobs or inf}
+        with suppress(psycopg.errors.InsufficientPrivilege, NotPermitted):
+            for limits in await self._context.database.client.list_queue_limits():
+                if limits.queue == name:
+                    bounds["max_running"] = (limits.max_running or inf) * per_key
+                    bounds["rate_count"] = limits.rate_count or inf
+                    bounds["rate_burst"] = limits.rate_burst or inf
+        return bounds
+
+    async def _create(self, name: str) -> None:
+        with suppress(QueueExists):  # another session was faster, with settings of its own
+            await self._context.database.client.create_queue(name)
+        self._context.log.worker(logging.INFO, "queue made", f"created queue {name}")
+
+    async def _suspend(self, name: str, error: Exception) -> None:
+        context = self._context
+        context.wake.set()
+        if isinstance(error, UnknownQueue) and context.settings.create_queues:
+            try:
+                return await self._create(name)
+            except psycopg.Error as refusal:
+                error = refusal
+        is_new = type(self.errors.get(name)) is not type(error)
+        self.errors[name] = error
+        self._retry_at[name] = time.monotonic() + timing.QUEUE_SUSPENSION
+        if is_new and not isinstance(error, UnknownQueue):
+            message = f"is temporarily skipping queue {name}: {describe(error)}"
+            context.log.worker(logging.ERROR, "queue error", message)
+        elif is_new and not context.settings.burst:
+            message = f"is waiting for queue {name} to be created; other queues are unaffected"
+            context.log.worker(logging.ERROR, "no queue", message)

@@ -1,0 +1,359 @@
+"""Takes claimed jobs to their outcomes: admission, timeouts, key batches, hung handlers."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections import deque
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from datetime import timedelta
+
+from pgbaton._runtime import timing
+from pgbaton._runtime.execution.handover import Handover
+from pgbaton._runtime.execution.list_builder import ListBuilder
+from pgbaton._runtime.execution.pace import Pace
+from pgbaton._runtime.execution.pool import Ended, HandlerPool
+from pgbaton._runtime.handlers.invoke import outcome_without_call
+from pgbaton._runtime.handlers.isolation import is_unexplained
+from pgbaton._runtime.jobs.pauses import ClaimPauses
+from pgbaton._runtime.jobs.registry import REGISTRY
+from pgbaton._runtime.jobs.run import FIELDS, FinishedRun, Handler, Run, running_job, set_run
+from pgbaton._runtime.jobs.slots import Slot
+from pgbaton._runtime.outcomes import Completed, Outcome, Released, Unstarted
+from pgbaton._runtime.reporting.reporter import Reporter
+from pgbaton._runtime.shared.context import Context
+from pgbaton.models import Exchange
+
+
+class Executor:
+    """Lives in the control thread; the runner does what happens in the others."""
+
+    def __init__(self, context: Context, reporter: Reporter, pace: Pace) -> None:
+        self._context = context
+        self._slots = context.slots
+        self._log = context.log
+        self._reporter = reporter
+        self._pace = pace
+        self._finished: FinishedRun | None = None
+        self._stopping = context.lifecycle.stopping
+        self._loop = asyncio.get_running_loop()
+        self._on_trial: dict[Slot, list[Ended]] = {}
+        """The outcomes of failed lists, by the slot of the trial that they wait for."""
+        self.handover = Handover(context, self._take_back)
+        self.pool = HandlerPool(context, self.handover, self._on_ended, self._start_trial)
+        self.lists = ListBuilder(context)
+
+    def can_start(self, handler: Handler) -> bool:
+        """Whether jobs should be claimed for the handler now."""
+        if handler.kind == "async" and self.handover.is_blocked:
+            return False
+        return handler.max_size is None or self.lists.has_room(handler)
+
+    def admit(self, exchange: Exchange, pauses: ClaimPauses) -> list[Slot]:
+        """Gives each key batch of a claim a slot."""
+        context, slots = self._context, []
+        state, worker_id = context.app.state, context.settings.worker_id
+        find, address = context.handlers.find, context.database.address
+        yield_at = time.monotonic() + timing.KEY_BATCH_SLICE
+        for jobs in exchange.key_batches:
+            runs: deque[Run] = deque()
+            run, first = None, jobs[0]
+            for job in reversed(jobs):
+                running = running_job(FIELDS(job))
+                run = Run(running, find(job), state, worker_id, run, job is not first, pauses)
+                runs.appendleft(run)
+            is_exclusive = first.id in exchange.exclusive
+            own = first.singleton_key if is_exclusive else first.id
+            identity = address, first.queue, own
+            slots.append(Slot(runs, identity, is_exclusive, first.claimed_at, start_by=yield_at))
+        self._slots.occupied.update(slots)
+        return slots
+
+    def begin(self, slots: list[Slot], free: int) -> None:
+        """Starts the jobs of a claim; those beyond the free slots wait for their turn."""
+        if len(self._slots.occupied) == len(slots):
+            self._pace.note_busy()
+        self._start(slots[:free], has_backlog=len(slots) >= free)
+        self.start_lists()
+        if len(slots) > free:
+            self._add_waiting(slots[free:])
+            if self._pace.is_cooling or not self._context.lifecycle.may_start_ahead:
+                self.release_waiting()  # they must not overtake jobs released during the call
+            self._start_waiting()
+
+    def start_lists(self) -> None:
+        """Starts the lists that are due. Not during a claim, whose slots they might take."""
+        if self.lists:
+            for slots in self.lists.take_due():
+                self._start_list(slots)
+
+    def release_waiting(self) -> None:
+        """Releases the jobs that were claimed ahead."""
+        with suppress(IndexError):
+            while slot := self._slots.waiting.popleft():
+                if slot.runs:
+                    self._return_unstarted(slot)
+
+    def interrupt(self) -> None:
+        self.release_waiting()
+        for run in self._slots.runs():
+            run.cancel("shutdown")
+
+    def abandon(self) -> None:
+        """Releases the jobs whose handlers could not be interrupted."""
+        self.pool.collect()
+        for slot in list(self._on_trial):
+            self._end_trial(slot, False)
+        for slot in list(self._slots.occupied):
+            if not slot.is_given_up:
+                run = slot.runs[0]
+                message = "is released while its handler is still running"
+                self._log.job(logging.WARNING, "abandoned", run.job, message)
+                self._reporter.add(slot, run, Released())
+            slot.lose()
+            self._slots.vacate(slot)
+        self._context.wake.set()
+
+    def expect_end(self, slot: Slot) -> None:
+        """Starts the grace period after an attempt is over. A handler that outlasts it is hung."""
+        self._loop.call_later(timing.HUNG_AFTER, self._check_hung, slot)
+
+    def _start(self, slots: Iterable[Slot], has_backlog: bool = True) -> None:
+        """Starts the first job of each slot, or adds it to a list."""
+        starting, listed, now = [], [], time.monotonic()
+        for slot in slots:
+            if not slot.runs:  # abandoned
+                continue
+            run = slot.runs[0]
+            if run.is_reserved and self._ends_key_batch(slot, now):
+                self._return_unstarted(slot)
+            elif run.handler.max_size is not None:
+                listed.append(slot)
+            elif self._may_start(slot):
+                self._slots.share(slot, False)
+                slot.started_at = now
+                starting.append(slot)
+                self._note_start(slot, run)
+        self.pool.start(starting)
+        if listed:
+            for slot in self.lists.add(listed, has_backlog):
+                self._return_unstarted(slot)
+
+    def _ends_key_batch(self, slot: Slot, now: float) -> bool:
+        """After its slice it makes room for other jobs, unless the worker claims no more."""
+        lifecycle = self._context.lifecycle
+        return lifecycle.is_over_memory or (now > slot.start_by and lifecycle.allowance(1) > 0)
+
+    def _start_list(self, slots: list[Slot]) -> None:
+        size, now = slots[0].runs[0].handler.max_size or 1, time.monotonic()
+        starting: dict[Run, Slot] = {}
+        slots = [slot for slot in slots if self._may_start(slot)]
+        for later, slot in zip(reversed(range(len(slots))), slots, strict=True):
+            runs = self.lists.runs_of(slot, size - len(starting) - later)
+            for run in runs:
+                run.rest_started = run is not runs[-1]
+                starting[run] = slot
+            slot.started_at = now
+            self._note_start(slot, runs[0])
+        if starting:
+            self._slots.share(slots[0], False)  # the one that counted may have been refused
+            self.pool.start_list(starting)
+
+    def _start_trial(self, ended: list[Ended], trial: Run) -> None:
+        """Runs one job of a failed list again, alone. The others are reported along with it."""
+        own = next(slot for slot, run, *_ in ended if run.job.id == trial.job.id)
+        if self._stopping.is_set() or any(not slot.runs or slot.is_given_up for slot, *_ in ended):
+            self._on_ended(ended)
+            return
+        for slot, run, *_ in ended:
+            slot.is_overdue = False
+            self._slots.hung.discard(slot)
+            if run.timer is not None:
+                run.timer.cancel()
+        self._on_trial[own] = [one for one in ended if one[0] is not own]
+        own.runs[0] = trial
+        self._start_list([own])
+
+    def _end_trial(self, own: Slot, has_succeeded: bool) -> None:
+        for slot, run, outcome, *_ in self._on_trial.pop(own):
+            if slot.runs:
+                run.is_suspect = has_succeeded
+                self._settle(slot, run, outcome)
+
+    def _may_start(self, slot: Slot) -> bool:
+        """Whether the slot's first job may start. If not, that job is settled."""
+        run = slot.runs[0]
+        if run.is_snoozed:
+            self._return_unstarted(slot)
+            return False
+        if (outcome := self._refusal(slot, run)) is not None:
+            run.is_running = False
+            self._settle(slot, run, outcome)
+        return outcome is None
+
+    def _return_unstarted(self, slot: Slot) -> None:
+        self._context.lifecycle.note_unstarted(len(slot.runs))
+        slot.runs[0].is_running = False
+        self._settle(slot, slot.runs[0], Unstarted())
+
+    def _return_snoozed(self) -> None:
+        """Returns the jobs that were claimed ahead for a tenant or queue that is now paused."""
+        for slot in self._slots.waiting.copy():
+            if slot.runs and slot.runs[0].is_snoozed:
+                try:
+                    self._slots.waiting.remove(slot)
+                except ValueError:  # a thread has taken it, and will find the pause itself
+                    continue
+                self._return_unstarted(slot)
+
+    def _take_back(self, slots: Sequence[Slot]) -> None:
+        """Returns jobs that the event loop has not started, and those that wait behind them."""
+        self.pool.collect()  # in a key batch, the jobs in front of them
+        for slot in dict.fromkeys(slots):
+            if slot.runs:
+                if (timer := slot.runs[0].timer) is not None:
+                    timer.cancel()
+                for run in slot.runs:
+                    run.rest_started = False
+                self._return_unstarted(slot)
+        self._note_overdue()
+
+    def _add_waiting(self, slots: list[Slot]) -> None:
+        start_by, waiting, lined_up, timed = (
+            time.monotonic() + timing.AHEAD_HOLD,
+            self._slots.waiting,
+            [],
+            [],
+        )
+        for slot in slots:
+            # After a stop they are returned as unstarted, along with the others that wait.
+            if slot.runs and (self._stopping.is_set() or self._may_start(slot)):
+                run, slot.start_by = slot.runs[0], start_by
+                self.pool.prepare(run)
+                lined_up.append(slot)
+                if run.handler.timeout is not None:
+                    timed.append(slot)
+        urgent = 0
+        with suppress(IndexError):  # nothing waits, or all of the new jobs are more urgent
+            priority = waiting[0].runs[0].job.priority
+            while lined_up[urgent].runs[0].job.priority > priority:
+                urgent += 1
+        waiting.extendleft(reversed(lined_up[:urgent]))
+        waiting.extend(lined_up[urgent:])
+        self._loop.call_later(timing.AHEAD_HOLD, self._check_started, start_by, timed)
+
+    def _start_waiting(self) -> None:
+        """Starts waiting jobs in free slots. Usually a finishing handler starts the next itself."""
+        slots, now, starting = self._slots, time.monotonic(), []
+        for _ in range(min(slots.free + len(slots.waiting), len(slots.waiting))):
+            if (slot := self.pool.take_waiting(now)) is not None:
+                if slot.runs:
+                    starting.append(slot)
+            elif slots.waiting:
+                self._note_overdue()
+        self.pool.start(starting)
+
+    def _check_started(self, start_by: float, timed: list[Slot]) -> None:
+        if any(slot.start_by <= start_by for slot in self._slots.waiting.copy()):
+            self._note_overdue()
+        for slot in timed:
+            if slot.runs and (timeout := (run := slot.runs[0]).handler.timeout) is not None:
+                at = (slot.started_at or slot.start_by) + timeout.total_seconds()
+                run.timer = self._loop.call_later(at - time.monotonic(), self._time_out, slot, run)
+        if self._slots.waiting:
+            self.pool.collect()
+
+    def _note_overdue(self) -> None:
+        self.release_waiting()
+        self._pace.note_overdue()
+
+    def _refusal(self, slot: Slot, run: Run) -> Outcome | None:
+        if self._stopping.is_set() or slot.is_overdue:
+            run.cancel("shutdown")
+        outcome = outcome_without_call(run)
+        if isinstance(outcome, Released):
+            return Unstarted(is_counted=True)
+        if outcome is None and not REGISTRY.enter(slot):
+            message = (
+                "is deferred for a second: a handler that lost its lease is still running its key"
+            )
+            self._log.job(logging.WARNING, "key is busy", run.job, message)
+            return Released(timedelta(seconds=timing.BUSY_KEY_DELAY))
+        return outcome
+
+    def _note_start(self, slot: Slot, run: Run) -> None:
+        if run.job.attempt > 1:
+            self._log.retry(run.job)
+        if run.handler.timeout is not None:
+            seconds = run.handler.timeout.total_seconds()
+            run.timer = self._loop.call_later(seconds, self._time_out, slot, run)
+
+    def _on_ended(self, ended: list[Ended]) -> None:
+        waiting, has_paused = [], False
+        self._pace.note_ended(len(ended), ended[-1][-1])
+        for slot, run, outcome, goes_on, at in ended:
+            if run.timer is not None:
+                run.timer.cancel()
+            if not slot.runs:  # abandoned
+                continue
+            if run.handler.max_size is not None:
+                self.lists.note_call(run.handler, at - (slot.started_at or at))
+                if is_unexplained(outcome):
+                    self.lists.note_failure(run)
+            elif isinstance(outcome, Unstarted):
+                self._context.lifecycle.note_unstarted(len(slot.runs))
+            # Noted again, for a claim that was sent since the handler ended.
+            has_paused |= self._context.pauses.note(run.job, outcome)
+            self._settle(slot, run, outcome, goes_on)
+            if goes_on:
+                self._note_start(slot, slot.runs[0])
+            elif slot.runs:
+                waiting.append(slot)
+        if has_paused:
+            self._reporter.is_urgent = True
+            self._return_snoozed()
+        if waiting:
+            self._start(waiting)
+        if self._slots.waiting:
+            self._start_waiting()
+
+    def _settle(self, slot: Slot, run: Run, outcome: Outcome, goes_on: bool = False) -> None:
+        slot.runs.popleft()
+        if run.cancel_reason is None:
+            self._finished = self._finished or FinishedRun(run.state, run.worker_id)
+            set_run(run.job, self._finished)
+        if run.is_lost:
+            self._log.job(
+                logging.WARNING, "dropped", run.job, "lost its lease: its outcome is dropped"
+            )
+        else:
+            self._reporter.add(slot, run, outcome)
+        if not goes_on and not (slot.runs and isinstance(outcome, Completed)):
+            REGISTRY.leave(slot)
+            self._slots.vacate(slot)
+            if self._on_trial and slot in self._on_trial:
+                self._end_trial(slot, isinstance(outcome, Completed))
+        self._context.wake.set()
+
+    def _time_out(self, slot: Slot, run: Run) -> None:
+        if run.is_running and not self.handover.withdraw(slot):
+            message = f"exceeded its timeout of {run.handler.timeout}: interrupted"
+            self._log.job(logging.WARNING, "timeout", run.job, message)
+            slot.is_overdue = True
+            run.cancel("timeout")
+            self.expect_end(slot)
+
+    def _check_hung(self, slot: Slot) -> None:
+        if not slot.runs or slot.started_at is None or not (slot.is_overdue or slot.is_given_up):
+            return
+        if slot not in self._slots.hung:
+            self._slots.hung.add(slot)
+            message = f"has a hung handler; {len(self._slots.hung)} hung in total"
+            level = logging.WARNING if self._slots.is_live else logging.ERROR
+            self._log.job(level, "hung", slot.runs[0].job, message)
+            if slot in self._on_trial:
+                self._end_trial(slot, False)
+            self._start_waiting()
+        self._context.wake.set()

@@ -1,0 +1,1 @@
+"""The application's code, and how one call of it is made."""

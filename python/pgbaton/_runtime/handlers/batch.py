@@ -1,0 +1,170 @@
+"""Batch handlers: one call for several jobs, with an outcome for each."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from functools import partial
+from math import ceil
+from typing import Any
+
+from pgbaton._runtime.handlers.coding import Coding
+from pgbaton._runtime.handlers.isolation import is_unexplained, may_share_retry, trial_for
+from pgbaton._runtime.jobs.run import FIELDS, Handler, Run, RunningJob
+from pgbaton._runtime.outcomes import (
+    Completed,
+    Failed,
+    Outcome,
+    Released,
+    Stopped,
+    Unstarted,
+    of_error,
+    of_result,
+)
+from pgbaton._runtime.settings import Default
+
+
+@dataclass(frozen=True)
+class BatchFunction:
+    """The function of a batch handler, and the coding to apply to each of its jobs."""
+
+    function: Callable[[list[RunningJob]], Any]
+    coding: Coding
+
+    def __call__(self, jobs: Any) -> Any:
+        return self.function(jobs)
+
+
+class Batch:
+    """`call` is run like any handler; hooks and tracing see it as the first job."""
+
+    def __init__(self, runs: Sequence[Run]) -> None:
+        first = runs[0]
+        assert isinstance(first.handler.function, BatchFunction)
+        self.trial = trial_for(runs)
+        """Runs alone if the call fails without naming a cause; see `culprits`."""
+        self._left_out = self.trial.job.id if self.trial and not first.may_start_twice else None
+        """Under a rate limit, the job of the trial is not in the call."""
+        self._runs = runs
+        self._function = first.handler.function
+        self._rules = first.handler.rules
+        self._undecoded: dict[int, Outcome] = {}
+        self._returned: dict[int, Outcome] = {}
+        call = self._call_async if first.handler.kind == "async" else self._call
+        handler = replace(first.handler, function=call)
+        self.call = Run(RunningJob(*FIELDS(first.job)), handler, first.state, first.worker_id)
+        for run in runs:
+            run.interrupt = partial(self._interrupt, run)
+            run.retry_group = run.retry_group or first.job.id
+
+    def outcomes(self, of_call: Outcome) -> list[Outcome]:
+        """Concludes the runs. If the call did not complete, its outcome is that of each job."""
+        own = self._undecoded | (self._returned if isinstance(of_call, Completed) else {})
+        if self._left_out is not None and not _is_retried(self.call.interpret(of_call)):
+            own[self._left_out] = Unstarted()
+        elif self._left_out is not None and isinstance(of_call, Released):
+            own[self._left_out] = Released(of_call.run_in)  # the call says nothing of its tenant
+        stopped = self.call.has_seen_cancel or any(run.has_seen_cancel for run in self._runs)
+        for run in self._runs:
+            if stopped and run.cancel_reason and self.call.cancel_reason:
+                run.has_seen_cancel = True
+            elif stopped and isinstance(of_call, Stopped):  # by another job's raise_if_cancelled
+                run.cancel_reason = run.cancel_reason or "shutdown"
+        return [run.conclude(own.get(run.job.id, of_call)) for run in self._runs]
+
+    def needs_trial(self, of_call: Outcome) -> bool:
+        """Whether all jobs failed with one error, and any of them may be the cause."""
+        called = [run.job.id for run in self._called() if run.job.id not in self._undecoded]
+        own = self._returned if isinstance(of_call, Completed) else {}
+        common = self.call.interpret(of_call)
+        outcomes = [own.get(job_id, common) for job_id in called]
+        return (
+            all(map(is_unexplained, outcomes))
+            and len({one.message for one in outcomes if isinstance(one, Failed)}) == 1
+            and all(run.cancel_reason in (None, "timeout") for run in self._runs)
+            and not (self.trial and self.trial.job.id in self._undecoded)
+        )
+
+    def _called(self) -> list[Run]:
+        return [run for run in self._runs if run.job.id != self._left_out]
+
+    def _interrupt(self, run: Run) -> None:
+        """A cancelled job does not interrupt the others; they are released if a lost one does."""
+        reason = run.cancel_reason
+        assert reason is not None
+        if reason != "cancelled" or all(other.cancel_reason for other in self._runs):
+            for other in self._runs:
+                other.cancel_reason = other.cancel_reason or (
+                    "shutdown" if reason == "lost" else reason
+                )
+            self.call.cancel(reason)
+
+    def _call(self, _: RunningJob) -> None:
+        with ExitStack() as stack:
+            if jobs := self._decode(stack):
+                self._note(jobs, self._function(jobs.copy()))
+
+    async def _call_async(self, _: RunningJob) -> None:
+        with ExitStack() as stack:
+            if jobs := self._decode(stack):
+                self._note(jobs, await self._function(jobs.copy()))
+
+    def _decode(self, stack: ExitStack) -> list[RunningJob]:
+        for run in self._called():
+            try:
+                stack.enter_context(self._function.coding.decoded(run.job))
+            except Exception as error:
+                self._undecoded[run.job.id] = of_error(error, self._rules)
+        return [run.job for run in self._called() if run.job.id not in self._undecoded]
+
+    def _note(self, jobs: list[RunningJob], returned: object) -> None:
+        if returned is None:
+            return
+        by_id = {job.id: job for job in jobs}
+        if not isinstance(returned, Mapping) or not returned.keys() <= by_id.keys():
+            error = TypeError(
+                f"a batch handler returned {returned!r:.100}: return None, or a dict of results"
+                " and exceptions by the ids of its jobs"
+            )
+            self._function.coding.refuse_result(error)
+        for job_id, value in returned.items():
+            self._returned[job_id] = self._outcome(by_id[job_id], value)
+
+    def _outcome(self, job: RunningJob, value: object) -> Outcome:
+        if isinstance(value, BaseException):
+            return of_error(value, self._rules)
+        try:
+            return of_result(self._function.coding.result(job, value))
+        except Exception as error:
+            return of_error(error, self._rules)
+
+
+def _is_retried(outcome: Outcome) -> bool:
+    return isinstance(outcome, Released) or (
+        isinstance(outcome, Failed) and not outcome.is_permanent
+    )
+
+
+def group_of(run: Run) -> object:
+    """Equal for jobs that may share a list. Retries stay apart from other attempts."""
+    return id(run.handler), run.job.attempt, run.cohort, list_size(run)
+
+
+def list_size(run: Run) -> int:
+    """The most jobs in a list with this one.
+
+    A last retry runs alone, so a job that makes its list raise cannot make the others fail
+    permanently. A cohort is at most a tenth of a list.
+    """
+    size = run.handler.max_size or 1
+    if not may_share_retry(run):
+        return size if run.job.attempt == 1 else 1
+    return size if run.cohort is None else ceil(size / 10)
+
+
+def jobs_per_slot(handler: Handler, capacity: int) -> int:
+    """How many jobs of a list use one unit of capacity. The default holds two full lists."""
+    if isinstance(capacity, Default) and not isinstance(handler.max_size, Default):
+        return ceil(2 * (handler.max_size or 1) / capacity)
+    return 1

@@ -1,0 +1,118 @@
+"""Wraps handlers in the worker's payload decoder and result encoder."""
+
+from __future__ import annotations
+
+import pickle
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from typing import Any, NoReturn, TypeAlias
+
+from pgbaton._runtime.frames import is_raised_by_us
+from pgbaton._runtime.jobs.run import Handler, RunningJob
+from pgbaton._runtime.outcomes import UNSTORED, Cancelled, Fail, Retry, Snooze, message_of
+from pgbaton._serde.codec import CodecError, Encode, Encoder
+
+Decode: TypeAlias = Callable[[RunningJob], Any]
+"""Returns the payload that a job's handler sees."""
+
+
+@dataclass(frozen=True)
+class Coding:
+    """A worker's encode and decode functions. None leaves payloads or results unchanged."""
+
+    encode: Encode | None
+    decode: Decode | None
+
+    @property
+    def is_needed(self) -> bool:
+        return self.encode is not None or self.decode is not None
+
+    def around(self, handler: Handler) -> Handler:
+        """Wraps a handler so that its payload is decoded and its result is encoded.
+
+        Raises:
+            TypeError: the handler's process could not import the functions.
+        """
+        if not self.is_needed:
+            return handler
+        if handler.kind == "async":
+            return replace(handler, function=AsyncCoded(handler.function, self))
+        if handler.kind == "process":
+            self._check_process()
+        return replace(handler, function=Coded(handler.function, self))
+
+    @contextmanager
+    def decoded(self, job: RunningJob) -> Iterator[None]:
+        """Decodes the payload for the handler only: hooks see the stored payload."""
+        stored = job.payload
+        try:
+            set_payload(job, self._decoded(job))
+            yield
+        finally:
+            set_payload(job, stored)
+
+    def result(self, job: RunningJob, result: Any) -> Any:
+        """Encodes a result as JSON."""
+        try:
+            return Encoder(self.encode).checked_result(result, job.id)
+        except CodecError as error:
+            self.refuse_result(error)
+
+    def refuse_result(self, error: Exception) -> NoReturn:
+        """Fails the attempt of a handler that returned something that cannot be stored."""
+        error.add_note(UNSTORED)
+        raise error
+
+    def _decoded(self, job: RunningJob) -> Any:
+        if self.decode is None:
+            return job.payload
+        try:
+            return self.decode(job)
+        except (Cancelled, Fail, Retry, Snooze):
+            raise
+        except Exception as error:
+            kind = f" of type {job.job_type}" if job.job_type else ""
+            # An error of our own codec is the payload's fault, so it names no application line.
+            cause = message_of(error, with_place=not is_raised_by_us(error))
+            raise CodecError(
+                f"the payload of job {job.id}{kind} cannot be decoded: {cause}"
+            ) from error
+
+    def _check_process(self) -> None:
+        try:
+            pickle.dumps((self.encode, self.decode))
+        except Exception as error:
+            raise TypeError(
+                f"encode and decode must be module-level functions for a process handler: {error}"
+            ) from error
+
+
+@dataclass(frozen=True)
+class Coded:
+    """A plain function with decoding and encoding."""
+
+    function: Callable[[RunningJob], Any]
+    coding: Coding
+
+    def __call__(self, job: RunningJob) -> Any:
+        with self.coding.decoded(job):
+            result = self.function(job)
+        return self.coding.result(job, result)
+
+
+@dataclass(frozen=True)
+class AsyncCoded:
+    """An `async def` function with decoding and encoding."""
+
+    function: Callable[[RunningJob], Any]
+    coding: Coding
+
+    async def __call__(self, job: RunningJob) -> Any:
+        with self.coding.decoded(job):
+            result = await self.function(job)
+        return self.coding.result(job, result)
+
+
+def set_payload(job: RunningJob, payload: Any) -> None:
+    object.__setattr__(job, "payload", payload)

@@ -1,0 +1,111 @@
+"""Calls handlers inside their hooks."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack, ExitStack
+
+from pgbaton._runtime.handlers.hooks import Around, enter, enter_async
+from pgbaton._runtime.handlers.tracing import consuming
+from pgbaton._runtime.jobs.run import CURRENT, Run
+from pgbaton._runtime.outcomes import (
+    Completed,
+    Failed,
+    Outcome,
+    Released,
+    Stopped,
+    of_error,
+    of_result,
+)
+from pgbaton.models import UnreadableJson
+
+
+def run_sync(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLoop) -> Outcome:
+    """Runs a handler in a fresh context, so its context variables do not leak to the next job."""
+    return contextvars.copy_context().run(called, run, around, loop)
+
+
+def called(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLoop) -> Outcome:
+    CURRENT.set(run.job)
+    result = None  # stays None if a hook suppresses the handler's exception
+    try:
+        if not around:
+            return of_result(run.handler.function(run.job))
+        with ExitStack() as stack:
+            enter(stack, around, run.job, loop)
+            result = run.handler.function(run.job)
+        return of_result(result)
+    except BaseException as error:  # sys.exit in a handler ends the handler only
+        return of_error(error, run.handler.rules)
+
+
+class ProcessError(Exception):
+    """Represents a handler's exception that could not be sent back from its process."""
+
+
+def run_within(
+    run: Run,
+    around: Sequence[Around],
+    loop: asyncio.AbstractEventLoop,
+    run_it: Callable[[], Outcome],
+) -> Outcome:
+    """Runs a process handler inside the hooks, which see the exception that it raised."""
+    return contextvars.copy_context().run(called_within, run, around, loop, run_it)
+
+
+def called_within(
+    run: Run,
+    around: Sequence[Around],
+    loop: asyncio.AbstractEventLoop,
+    run_it: Callable[[], Outcome],
+) -> Outcome:
+    CURRENT.set(run.job)
+    outcome: Outcome = Completed()
+    raised: BaseException | None = None
+    try:
+        with ExitStack() as stack:
+            enter(stack, around, run.job, loop)
+            outcome = run_it()
+            if isinstance(outcome, Failed):
+                raised = outcome.error or ProcessError(outcome.message)
+                raise raised
+        return outcome if raised is None else Completed()
+    except BaseException as error:
+        return outcome if error is raised else of_error(error, run.handler.rules)
+
+
+async def run_async(run: Run, around: Sequence[Around]) -> Outcome:
+    """Raises only a tracer's errors, and a cancellation that precedes the handler's start."""
+    with consuming(run) as note:
+        outcome = await awaited(run, around)
+        note(outcome)
+        return outcome
+
+
+async def awaited(run: Run, around: Sequence[Around]) -> Outcome:
+    CURRENT.set(run.job)
+    result = None
+    try:
+        if not around:
+            return of_result(await run.handler.function(run.job))
+        async with AsyncExitStack() as stack:
+            await enter_async(stack, around, run.job)
+            result = await run.handler.function(run.job)
+        return of_result(result)
+    except asyncio.CancelledError as error:
+        return of_error(error) if run.cancel_reason is None else Stopped()
+    except BaseException as error:  # SystemExit would end the loop
+        return of_error(error, run.handler.rules)
+
+
+def outcome_without_call(run: Run) -> Outcome | None:
+    """The outcome of a job whose handler must not start; None if it may."""
+    if run.cancel_reason == "cancelled":
+        return Stopped()
+    if run.cancel_reason is not None or run.is_paused or run.is_held_back:
+        return Released()
+    if isinstance(run.job.payload, UnreadableJson):  # a retry would not help
+        return Failed(str(run.job.payload), is_permanent=True)
+    return None

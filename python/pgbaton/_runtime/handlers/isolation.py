@@ -1,0 +1,44 @@
+"""Tells a job that makes its list fail from a receiver that is down.
+
+When a list fails again, the handler is called once more with one of its jobs: the trial. If that
+succeeds, the receiver works and the list holds a culprit, so the server divides the others into
+cohorts. If it fails too, the list stays whole. Nothing is remembered between attempts, so it does
+not matter which worker gets the next one. Under a rate limit no job may start twice, so the job of
+the trial is left out of the list's call.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from copy import deepcopy
+from dataclasses import replace
+
+from pgbaton._runtime.jobs.run import FIELDS, Run, RunningJob
+from pgbaton._runtime.outcomes import Failed, Outcome
+
+GOLDEN_RATIO = 0.618
+"""Its multiples spread the trials of successive attempts evenly over a list."""
+
+
+def may_share_retry(run: Run) -> bool:
+    """Whether it is a retry of a batch handler's job that can be in a list with others."""
+    job = run.job
+    is_last = job.max_attempts is not None and job.attempt >= job.max_attempts
+    return job.attempt > 1 and not is_last and (run.handler.max_size or 1) > 1
+
+
+def trial_for(runs: Sequence[Run]) -> Run | None:
+    """A second run for one job of a retried list. Made first, since the call may change jobs."""
+    if len(runs) < 2 or not may_share_retry(runs[0]):
+        return None
+    run = runs[int(runs[0].job.attempt * GOLDEN_RATIO % 1 * len(runs))]
+    try:
+        job = RunningJob(*deepcopy(FIELDS(run.job)))
+    except RecursionError:  # a deeply nested payload; the next attempt tries another job
+        return None
+    return replace(run, job=job, pauses=None, retry_group=runs[0].job.id)
+
+
+def is_unexplained(outcome: Outcome) -> bool:
+    """Whether it is a failure that one job of a list may have caused."""
+    return isinstance(outcome, Failed) and not (outcome.is_requested or outcome.is_permanent)

@@ -1,0 +1,312 @@
+"""Processes for handlers that need a core of their own, or may crash."""
+
+from __future__ import annotations
+
+import asyncio
+import fcntl
+import multiprocessing
+import os
+import pickle
+import resource
+import signal
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from contextvars import copy_context
+from multiprocessing import resource_tracker
+from multiprocessing.connection import Connection
+from threading import Lock, Thread
+from typing import Any
+
+from pgbaton._client.tracing import outgoing, within
+from pgbaton._runtime import timing
+from pgbaton._runtime.jobs.run import CURRENT, FIELDS, Handler, Run, RunningJob
+from pgbaton._runtime.outcomes import (
+    Failed,
+    Outcome,
+    Stopped,
+    of_error,
+    of_result,
+    packed,
+    unpacked,
+)
+from pgbaton._runtime.system.memory import resident_memory
+from pgbaton._runtime.system.output import buffer_by_line, flush_output
+from pgbaton._util.signals import STOP_SIGNALS, StopHandler, restart_system_calls
+
+CONTEXT = multiprocessing.get_context("spawn")
+
+
+class Child:
+    """A process that runs one job at a time, and leads the group of the programs it starts."""
+
+    def __init__(self) -> None:
+        self._pipe, theirs = CONTEXT.Pipe()
+        lifeline, self._lifeline = CONTEXT.Pipe(duplex=False)
+        self._is_killed = False
+        self._process = CONTEXT.Process(target=serve, args=(theirs, lifeline), daemon=True)
+        with _stop_signals_blocked():
+            self._process.start()
+        theirs.close()
+        lifeline.close()
+
+    def run(self, run: Run) -> Outcome:
+        """Waits for the outcome; a process that ends without one failed the job."""
+        try:
+            self._pipe.send((run.handler, FIELDS(run.job), run.worker_id, outgoing(None)))
+            while True:
+                what, said = self._pipe.recv()
+                if what == "outcome":
+                    return unpacked(*said)
+                run.note_progress(said)
+        except (EOFError, OSError):
+            self._process.join()
+            if run.cancel_reason is not None:
+                return Stopped()
+            return Failed(f"the process of the handler {self._how_it_ended()}")
+
+    def kill(self) -> None:
+        """The leader first: it may not have made its group yet."""
+        if not self._is_killed:
+            self._process.kill()
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(self.pid, signal.SIGKILL)
+            self._is_killed = True
+
+    @property
+    def pid(self) -> int:
+        assert self._process.pid is not None
+        return self._process.pid
+
+    @property
+    def is_alive(self) -> bool:
+        return self._process.is_alive()
+
+    def close(self) -> None:
+        self.kill()
+        self._process.join()
+        self._pipe.close()
+        self._lifeline.close()
+        if os.getpid() == 1:
+            self._reap_group()
+
+    def dismiss(self) -> None:
+        """Lets an idle process exit by itself, so that it writes what it has buffered."""
+        with suppress(OSError):
+            self._pipe.send_bytes(b"")
+        self._process.join(timing.CHILD_EXIT_TIMEOUT)
+        self.close()
+
+    def _reap_group(self) -> None:
+        """PID 1 inherits the programs that were killed along with the process."""
+        deadline = time.monotonic() + 1
+        with suppress(ChildProcessError):
+            while time.monotonic() < deadline:
+                if not os.waitpid(-self.pid, os.WNOHANG)[0]:
+                    time.sleep(0.005)
+
+    def _how_it_ended(self) -> str:
+        code = self._process.exitcode or 0
+        if code < 0:
+            return f"was killed by {signal.Signals(-code).name}"
+        return f"exited with code {code}"
+
+
+@contextmanager
+def _stop_signals_blocked() -> Iterator[None]:
+    """Blocks stop signals, so that a process started here gets none before it can ignore them."""
+    resource_tracker.ensure_running()  # starting it later would unblock the signals
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+
+
+class Processes:
+    """One process per concurrent job. Each is reused while its memory is within the bound."""
+
+    def __init__(self, max_memory: int | None) -> None:
+        self._max_memory = max_memory
+        self._lock = Lock()
+        self._idle: list[Child] = []
+        self._all: set[Child] = set()
+        self._dismissals: list[Thread] = []
+        self._is_closed = False
+
+    def run(self, run: Run) -> Outcome:
+        """Runs a job in a process and waits for its outcome."""
+        child = self._take()
+        run.interrupt = child.kill
+        if run.cancel_reason is not None:  # asked to stop before there was anything to kill
+            child.kill()
+        has_answered = False
+        try:
+            outcome = child.run(run)
+            has_answered = True
+            return outcome
+        finally:
+            run.interrupt = None
+            # One that was killed this moment still looks alive.
+            self._put_back(child, is_good=has_answered and run.cancel_reason is None)
+
+    def close(self) -> None:
+        """Kills the busy processes. The running loop does not close before the others are gone."""
+        with self._lock:
+            self._is_closed = True
+            busy = self._all.difference(self._idle)
+            busy.update([child for child in self._idle if not self._dismiss(child)])
+            self._all, self._idle = set(), []
+        for child in busy:
+            child.close()
+        try:  # the loop may still be renewing the leases of other queues
+            asyncio.get_running_loop().run_in_executor(None, self._await_dismissals)
+        except RuntimeError:
+            self._await_dismissals()
+
+    def _dismiss(self, child: Child) -> bool:
+        """Call it with the lock held. Returns False if no thread can be started."""
+        thread = Thread(target=child.dismiss, name="pgbaton-dismissal", daemon=True)
+        try:
+            thread.start()
+        except RuntimeError:
+            return False
+        self._dismissals = [*filter(Thread.is_alive, self._dismissals), thread]
+        return True
+
+    def _await_dismissals(self) -> None:
+        for thread in self._dismissals:
+            thread.join()
+
+    def _take(self) -> Child:
+        with self._lock:
+            while self._idle:
+                child = self._idle.pop()
+                if child.is_alive:
+                    return child
+                self._all.discard(child)
+                child.close()
+        child = Child()
+        with self._lock:
+            self._all.add(child)
+        return child
+
+    def _put_back(self, child: Child, is_good: bool) -> None:
+        is_full = self._max_memory is not None and resident_memory(child.pid) > self._max_memory
+        with self._lock:
+            is_good = is_good and child.is_alive and not self._is_closed
+            if is_good and not is_full:
+                self._idle.append(child)
+                return
+            self._all.discard(child)
+            if is_good and self._dismiss(child):
+                return
+        child.close()
+
+
+class ReportingRun(Run):
+    """A run in a child process, which sends its progress and outcome to the worker over a pipe.
+
+    The handler's own threads take turns on the pipe. Progress from threads that outlive the handler
+    is dropped, since the worker would attribute it to the next job.
+    """
+
+    def __init__(self, job: RunningJob, handler: Handler, pipe: Connection) -> None:
+        super().__init__(job, handler)
+        self._pipe = pipe
+        self._turn = Lock()
+
+    def note_progress(self, said: dict[str, Any]) -> None:
+        with self._turn:
+            if self.is_running:
+                self._pipe.send(("progress", said))
+
+    def end(self, outcome: Outcome) -> None:
+        flush_output()
+        with self._turn:
+            self.is_running = False
+            self._pipe.send(("outcome", packed(outcome)))
+
+
+def _end_group_with_worker(lifeline: Connection) -> None:
+    """Nothing is written to the lifeline: it becomes readable when the worker is gone."""
+
+    def kill_when_readable(seconds: float | None) -> None:
+        if lifeline.poll(seconds):
+            os.killpg(os.getpid(), signal.SIGKILL)
+
+    os.setsid()
+    if hasattr(fcntl, "F_SETSIG"):  # Linux sends the signal itself, even if the GIL is held
+        fcntl.fcntl(lifeline, fcntl.F_SETOWN, -os.getpid())
+        fcntl.fcntl(lifeline, fcntl.F_SETSIG, signal.SIGKILL)
+        fcntl.fcntl(lifeline, fcntl.F_SETFL, os.O_ASYNC)
+        kill_when_readable(0)
+    else:
+        Thread(target=kill_when_readable, args=[None], daemon=True).start()
+
+
+def _prepare_for_programs(*pipes: Connection) -> None:
+    """Ignores stop signals, which are the worker's to answer even if all its processes get them.
+
+    What a handler starts inherits neither that nor the worker's pipes.
+    """
+
+    def close_pipes() -> None:
+        for pipe in pipes:
+            pipe.close()
+
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    StopHandler(lambda: None)  # unlike SIG_IGN, a handler is reset by exec
+    restart_system_calls()
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
+    for pipe in pipes:
+        os.set_inheritable(pipe.fileno(), False)
+    os.register_at_fork(after_in_child=close_pipes)
+    multiprocessing.current_process().daemon = False  # a daemon may not use multiprocessing
+
+
+def serve(pipe: Connection, lifeline: Connection) -> None:
+    """Runs jobs in the child until the worker sends an empty message or closes the pipe."""
+    _end_group_with_worker(lifeline)
+    _prepare_for_programs(pipe, lifeline)
+    buffer_by_line()
+    while True:
+        try:
+            sent = pipe.recv_bytes()
+        except EOFError:
+            return
+        if not sent:
+            return
+        try:
+            handler, fields, worker_id, span = pickle.loads(sent)  # noqa: S301
+        except BaseException as error:  # raised by importing the handler's module
+            flush_output()
+            pipe.send(("outcome", packed(of_error(error))))
+            continue
+        run = ReportingRun(RunningJob(*fields), handler, pipe)
+        run.worker_id = worker_id
+        with within(span):
+            run.end(copy_context().run(_outcome, handler, run.job))
+
+
+def _outcome(handler: Handler, job: RunningJob) -> Outcome:
+    CURRENT.set(job)
+    try:
+        with _memory_limit(handler.memory_limit):
+            result = handler.function(job)
+    except BaseException as error:
+        return of_error(error, handler.rules)
+    return of_result(result)
+
+
+@contextmanager
+def _memory_limit(limit: int | None) -> Iterator[None]:
+    """Applies the memory limit, and lifts it before an error is formatted."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_AS)
+    if limit is not None:
+        resource.setrlimit(resource.RLIMIT_AS, (limit, hard))
+    try:
+        yield
+    finally:
+        resource.setrlimit(resource.RLIMIT_AS, (soft, hard))

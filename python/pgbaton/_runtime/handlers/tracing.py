@@ -1,0 +1,64 @@
+"""An OpenTelemetry span around each run of a handler."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from typing import TYPE_CHECKING
+
+from pgbaton._client.tracing import is_used, record_failure
+from pgbaton._runtime.jobs.run import Run
+from pgbaton._runtime.outcomes import Failed, Outcome
+from pgbaton.models import ClaimedJob
+
+if TYPE_CHECKING:
+    from opentelemetry.trace import Span
+
+Note = Callable[[Outcome], None]
+
+
+UNTRACED: AbstractContextManager[Note] = nullcontext(lambda outcome: None)
+
+
+def consuming(run: Run) -> AbstractContextManager[Note]:
+    """A consumer span, child of the span that enqueued the job. Yields an outcome callback."""
+    return _span_of(run) if is_used() else UNTRACED
+
+
+@contextmanager
+def _span_of(run: Run) -> Iterator[Note]:
+    from opentelemetry import propagate, trace
+    from opentelemetry.context import Context
+
+    job = run.job
+    with trace.get_tracer("pgbaton").start_as_current_span(
+        f"process {job.queue}",
+        propagate.extract(job.headers or {}, Context()),
+        trace.SpanKind.CONSUMER,
+        attributes_of(job),
+        record_exception=False,
+        set_status_on_exception=False,
+    ) as span:
+        yield lambda outcome: note(span, run, outcome)
+
+
+def attributes_of(job: ClaimedJob) -> dict[str, str | int]:
+    known: dict[str, str | int] = {
+        "messaging.system": "pgbaton",
+        "messaging.operation.name": "process",
+        "messaging.operation.type": "process",
+        "messaging.destination.name": job.queue,
+        "messaging.message.id": str(job.id),
+        "pgbaton.job_type": job.job_type,
+        "pgbaton.attempt": job.attempt,
+    }
+    if job.singleton_key is not None:
+        known["pgbaton.singleton_key"] = job.singleton_key
+    return known
+
+
+def note(span: Span, run: Run, outcome: Outcome) -> None:
+    """Marks the span as an error for a failed attempt, but not for a snoozed or stopped job."""
+    outcome = run.interpret(outcome)
+    if isinstance(outcome, Failed):
+        record_failure(span, outcome.error_type, outcome.message, outcome.report)

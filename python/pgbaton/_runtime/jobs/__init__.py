@@ -1,0 +1,1 @@
+"""The state of the jobs that a worker holds."""

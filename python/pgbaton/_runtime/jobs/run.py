@@ -1,0 +1,268 @@
+"""A job while its handler runs."""
+
+from __future__ import annotations
+
+from asyncio import TimerHandle
+from collections.abc import Callable
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from datetime import timedelta
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any
+
+from pgbaton._runtime.jobs.pauses import ClaimPauses
+from pgbaton._runtime.outcomes import (
+    NO_RESULT,
+    Cancelled,
+    Completed,
+    Failed,
+    Outcome,
+    Released,
+    Rules,
+    Stopped,
+    UnstorableResult,
+)
+from pgbaton._serde.arguments import integer, text
+from pgbaton.errors import InvalidState
+from pgbaton.models import ClaimedJob, job_maker
+
+MAX_EVENTS = 2**31 - 1
+FIELDS = attrgetter(*ClaimedJob.__dataclass_fields__)
+
+
+class RunningJob(ClaimedJob):
+    """A handler's argument: the claimed job, with cancellation and progress reporting."""
+
+    __slots__ = ("_run",)
+    if TYPE_CHECKING:  # not a column of the claimed row
+        _run: Run
+
+    @property
+    def state(self) -> Any:
+        """What the lifespan of the worker yielded; None without one, and in a process."""
+        return self._run.state
+
+    @property
+    def worker_id(self) -> str:
+        """The name under which the job was claimed."""
+        return self._run.worker_id
+
+    @property
+    def cancel_requested(self) -> bool:
+        """Whether the handler should stop, because the job was cancelled, the worker is shutting
+        down or lost the lease, or the timeout has passed. A handler that returns after it has seen
+        this true is taken to have stopped."""
+        if self._run.cancel_reason is None:
+            return False
+        self._run.has_seen_cancel = True
+        return True
+
+    def raise_if_cancelled(self) -> None:
+        """Ends the handler if it should stop.
+
+        Raises:
+            Cancelled: `cancel_requested` is true.
+        """
+        if self.cancel_requested:
+            raise Cancelled
+
+    def report_progress(
+        self,
+        progress: int | None = None,
+        current_stage: str | None = None,
+        events_count: int | None = None,
+    ) -> None:
+        """Records the job's progress; the worker sends the latest to the server every second.
+
+        Args:
+            progress (int): percent, 0 to 100; default unchanged.
+            current_stage (str): what it is doing; default unchanged.
+            events_count (int): events so far; default unchanged.
+
+        Raises:
+            ValueError: one of them is out of range, or holds a NUL character.
+            TypeError: one of them is of another type.
+        """
+        # Validate now, while the handler can still receive the error.
+        integer(progress)
+        text(current_stage)
+        integer(events_count)
+        if progress is not None and not 0 <= progress <= 100:
+            raise ValueError(f"progress is {progress}: pass 0 to 100")
+        if events_count is not None and not 0 <= events_count <= MAX_EVENTS:
+            raise ValueError(f"events_count is {events_count}: pass 0 to {MAX_EVENTS}")
+        said = {
+            "progress": progress,
+            "current_stage": current_stage,
+            "events_count": events_count,
+        }
+        self._run.note_progress({name: value for name, value in said.items() if value is not None})
+
+
+running_job = job_maker(RunningJob)
+set_run = RunningJob.__dict__["_run"].__set__
+
+CURRENT: ContextVar[RunningJob] = ContextVar("pgbaton_job")
+
+
+def current_job() -> RunningJob:
+    """The job of the running handler, from anywhere in its call stack.
+
+    Returns:
+        RunningJob: as passed to a handler of `Worker.handler`.
+
+    Raises:
+        LookupError: it was called outside a handler.
+    """
+    try:
+        return CURRENT.get()
+    except LookupError:
+        raise LookupError("there is no current job: call this from a worker's handler") from None
+
+
+@dataclass(frozen=True, slots=True)
+class Handler:
+    """A function and how to run it."""
+
+    function: Callable[[RunningJob], Any]
+    kind: str
+    """`async`, `thread` or `process`."""
+    timeout: timedelta | None = None
+    memory_limit: int | None = None
+    rules: Rules | None = None
+    max_size: int | None = None
+    """The maximum list size of a batch handler; None for other handlers."""
+    is_filled: bool = False
+    """Whether its lists are filled up to max_size by further claims."""
+    max_wait: float = 0.0
+    """Seconds for which its jobs stay unclaimed so that a list can fill."""
+    key_batches: bool = False
+    """Whether a list may have several jobs of a key."""
+
+
+@dataclass(frozen=True, slots=True)
+class FinishedRun:
+    """Replaces a job's finished run. That breaks their reference cycle, so both are freed at once
+    instead of by the garbage collector."""
+
+    state: Any
+    worker_id: str
+    cancel_reason: None = None
+
+    def note_progress(self, said: dict[str, Any]) -> None:
+        pass
+
+
+@dataclass(eq=False, slots=True)
+class Run:
+    """One run of a handler."""
+
+    job: RunningJob
+    handler: Handler
+    state: Any = None
+    """What the worker's lifespan yielded."""
+    worker_id: str = ""
+    next: Run | None = field(default=None, repr=False)
+    """The following job of its key batch."""
+    is_reserved: bool = False
+    """It follows another job of its key batch."""
+    pauses: ClaimPauses | None = None
+    """Those that handlers have asked for since its claim."""
+    rest_started: bool = False
+    """The next job of its key batch is in the same list."""
+    cohort: int | None = None
+    """The part of a split list that it belongs to."""
+    may_start_twice: bool = True
+    """False under a rate limit, which has counted only one start."""
+    retry_group: int | None = None
+    """Shared by the jobs of a list, so that they come back together."""
+    is_suspect: bool = False
+    """One of the jobs of its list made that list fail."""
+    is_held_back: bool = False
+    """The server may refuse the result before it, so it is released unless it has started."""
+    is_paused: bool = False
+    """Its key or queue was paused: it is released unless it has started."""
+    cancel_reason: str | None = None
+    """`cancelled`, `timeout`, `shutdown`, `expired` or `lost`; None while it may go on."""
+    has_seen_cancel: bool = False
+    is_lost: bool = False
+    """The lease is lost, so the handler's outcome is not reported."""
+    is_running: bool = True
+    """The handler has not ended yet."""
+    seconds: float = 0.0
+    """For how long its handler used a slot; known once it has ended."""
+    progress: dict[str, Any] = field(default_factory=dict)
+    timer: TimerHandle | None = None
+    interrupt: Callable[[], object] | None = None
+    """Interrupts the handler; None if that is impossible, as in a thread."""
+
+    def __post_init__(self) -> None:
+        set_run(self.job, self)
+
+    @property
+    def is_snoozed(self) -> bool:
+        """Whether another job's `Snooze` has paused its tenant or queue, so it must not start."""
+        return self.pauses is not None and self.pauses.cover(self.job) and not self.cancel_reason
+
+    def note_progress(self, said: dict[str, Any]) -> None:
+        self.progress = {**self.progress, **said}
+
+    def conclude(self, outcome: Outcome) -> Outcome:
+        """Ends the run; returns what to report."""
+        self.is_running, self.interrupt = False, None
+        if outcome is NO_RESULT and self.cancel_reason is None:
+            return outcome
+        outcome = self.interpret(outcome)
+        if self.next is not None and isinstance(outcome, Completed) and outcome.may_be_refused:
+            self.next.is_held_back = True
+        if self.cancel_reason == "expired" and isinstance(outcome, Stopped):
+            self.is_lost = True  # the server recovers the job, as after a crash
+        return outcome
+
+    def interpret(self, outcome: Outcome) -> Outcome:
+        """What an outcome means, given why the handler was asked to stop."""
+        reason = self.cancel_reason
+        has_returned = isinstance(outcome, Completed) or (
+            isinstance(outcome, Failed) and isinstance(outcome.error, UnstorableResult)
+        )
+        if has_returned and not self.has_seen_cancel:
+            return outcome
+        if reason == "shutdown":
+            return Released()
+        if reason == "timeout" and not isinstance(outcome, Failed):
+            message = f"the handler ran longer than {self.handler.timeout}"
+            return Failed(message, error_type="TimeoutError")
+        if reason == "cancelled" and not isinstance(outcome, Failed):
+            return Stopped()
+        if reason == "expired" and isinstance(outcome, Completed):
+            return Stopped()
+        if (
+            self.is_reserved
+            and isinstance(outcome, Failed)
+            and isinstance(outcome.error, InvalidState)
+        ):
+            return Released()  # it cannot complete itself before its predecessors are stored
+        if isinstance(outcome, Stopped) and reason is None:
+            return Failed("the handler raised Cancelled, but it was not asked to stop")
+        return outcome
+
+    def apply_verdict(self, verdict: str) -> None:
+        """Acts on the verdict of a lease renewal or progress report."""
+        self.is_paused = verdict == "paused"
+        if verdict == "cancel_requested":
+            self.cancel("cancelled")
+        elif verdict not in ("ok", "paused") and self.is_running:
+            self.lose()
+
+    def lose(self) -> None:
+        """Records that the lease is lost."""
+        self.is_lost = True
+        self.cancel("lost")
+
+    def cancel(self, reason: str) -> None:
+        """Asks the handler to stop, and interrupts it if possible."""
+        if self.cancel_reason is None and self.is_running:
+            self.cancel_reason = reason
+            interrupt = self.interrupt  # a thread sets it to None when the handler ends
+            if interrupt is not None:
+                interrupt()

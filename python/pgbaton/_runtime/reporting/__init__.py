@@ -1,0 +1,1 @@
+"""From an outcome to the server, the log and the failure hooks."""

@@ -1,0 +1,147 @@
+"""Collects outcomes, and handles the server's verdicts on them."""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from collections.abc import Sequence
+
+import psycopg
+
+from pgbaton._runtime.jobs.run import Run
+from pgbaton._runtime.jobs.slots import Slot
+from pgbaton._runtime.outcomes import NO_RESULT, Completed, Failed, Outcome, Unstarted, with_cause
+from pgbaton._runtime.reporting.failures import FailureHooks
+from pgbaton._runtime.reporting.translation import count_of, failure_instead, report_of
+from pgbaton._runtime.shared.context import Context
+from pgbaton._runtime.shared.log import log
+from pgbaton.models import Exchange, JobReport, JobState, ReportedJob
+
+REFUSALS = (psycopg.Error, TypeError, ValueError)
+"""Errors that mean an outcome cannot be stored or sent."""
+Pending = tuple[Slot, Run, Outcome]
+
+
+class Reporter:
+    """The fetcher sends what is pending along with its next claim."""
+
+    def __init__(self, context: Context, failure_hooks: FailureHooks) -> None:
+        self.pending: list[Pending] = []
+        self.is_urgent = False
+        """A pending outcome asks for a pause, which other workers should learn of at once."""
+        self.counts: Counter[str] = Counter()
+        self._context = context
+        self._database = context.database
+        self._failure_hooks = failure_hooks
+
+    def add(self, slot: Slot, run: Run, outcome: Outcome) -> None:
+        slot.unreported.add(run)
+        self.pending.append((slot, run, outcome))
+
+    def take(self) -> list[Pending]:
+        taken, self.pending = self.pending, []
+        self.is_urgent = False
+        return [one for one in taken if not one[0].is_broken]
+
+    def reports(self, sent: Sequence[Pending]) -> list[JobReport]:
+        keep_stacks = self._context.settings.keep_stacks
+        if self._context.settings.keep_retry_stacks:
+            return [report_of(run, with_cause(outcome), keep_stacks) for _, run, outcome in sent]
+        return [report_of(run, outcome, keep_stacks) for _, run, outcome in sent]
+
+    def split(self, sent: list[Pending], free: int) -> tuple[list[Pending], list[Pending]]:
+        """Those to send as outcomes, and the completions without a result, to send as ids."""
+        # The server has faster paths for key batches and for a single outcome. But if a slot is
+        # to spare it may hand the key over, which is cheaper with ids.
+        is_single = len(sent) == 1 and not (sent[0][0].is_exclusive and free > 1)
+        if is_single or self._context.settings.key_batch_size > 1:
+            return sent, []
+        plain = [one for one in sent if one[2] is NO_RESULT]
+        return [one for one in sent if one[2] is not NO_RESULT], plain
+
+    async def settle(
+        self,
+        sent: Sequence[Pending],
+        exchange: Exchange,
+        is_repeated: bool,
+        plain: Sequence[Pending] = (),
+    ) -> None:
+        """`is_repeated`: an earlier call, whose answer was lost, may have stored them."""
+        answers = list(zip(sent, exchange.reported, strict=True))
+        if exchange.refused or log.isEnabledFor(logging.DEBUG):
+            for one in plain:
+                job = one[1].job
+                stored = ReportedJob(job.id, "ok", JobState.COMPLETED)
+                answers.append((one, exchange.refused.get((job.id, job.lease_token), stored)))
+        else:
+            for slot, run, _ in plain:
+                slot.unreported.discard(run)
+            self.counts["completed"] += len(plain)
+        for (slot, run, outcome), answer in answers:
+            slot.unreported.discard(run)
+            if answer.verdict == "ok" or await self._was_stored(run, outcome, answer, is_repeated):
+                self._count(run, outcome, answer.state)
+                continue
+            slot.lose()
+            message = f"{answer.verdict}, so its outcome {type(outcome).__name__} was dropped"
+            self._context.log.problem(
+                logging.WARNING, "dropped", run.job, message, verdict=answer.verdict
+            )
+
+    async def send_alone(self, sent: Sequence[Pending]) -> None:
+        """Without a claim. Outcomes that the database refuses are found by bisection."""
+        sent = [one for one in sent if not one[0].is_broken]
+        calls = 0
+
+        async def call() -> Exchange:
+            nonlocal calls
+            calls += 1
+            return await self._database.client.report_and_claim(self.reports(sent))
+
+        if not sent:
+            return
+        try:
+            exchange = await self._database.retrying(call)
+        except REFUSALS as error:
+            if len(sent) == 1:
+                await self._replace(sent[0], error)
+            else:
+                await self.send_alone(sent[: len(sent) // 2])
+                await self.send_alone(sent[len(sent) // 2 :])
+        else:
+            await self.settle(sent, exchange, calls > 1)
+
+    async def _replace(self, refused: Pending, error: Exception) -> None:
+        slot, run, outcome = refused
+        message = f"its outcome could not be stored: {error}"
+        self._context.log.problem(logging.ERROR, "not stored", run.job, message)
+        slot.lose()
+        failure = failure_instead(outcome, error, self._context.settings.retry_unstorable)
+        if failure is not None:
+            await self.send_alone([(slot, run, failure)])
+        slot.is_broken = True
+
+    async def _was_stored(
+        self, run: Run, outcome: Outcome, answer: ReportedJob, is_repeated: bool
+    ) -> bool:
+        """Whether an earlier call, or a handler that completed its own job, stored the outcome."""
+        if isinstance(outcome, Completed) != (answer.state is JobState.COMPLETED):
+            return False
+        if is_repeated or not isinstance(outcome, Completed):
+            return is_repeated
+        try:
+            found = await self._database.retrying(lambda: self._database.client.get_job(run.job.id))
+        except psycopg.Error:  # the role may not read jobs
+            return False
+        return found.claimed_at == run.job.claimed_at
+
+    def _count(self, run: Run, outcome: Outcome, state: JobState | None) -> None:
+        kind = count_of(outcome, state)
+        if kind != "given_back" or not isinstance(outcome, Unstarted) or outcome.is_counted:
+            self.counts[kind] += 1
+        if isinstance(outcome, Failed) and kind != "stopped":
+            self._failure_hooks.notify(run.job, outcome, is_final=kind == "failed")
+        elif log.isEnabledFor(logging.DEBUG):
+            self._context.log.job(
+                logging.DEBUG, "ended", run.job, f"ended: {type(outcome).__name__}"
+            )

@@ -1,0 +1,1 @@
+"""The operating system process: its memory, its output and its restart."""

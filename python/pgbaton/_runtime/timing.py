@@ -1,0 +1,77 @@
+"""The worker's delays and deadlines, in seconds.
+
+Those that it shares with streams are in `_client/leases.py` and `_connection/idle.py`.
+"""
+
+# The claim loop
+
+REPORT_LINGER = 0.003
+"""An outcome waits this long for those of other running handlers, to save a call."""
+BURST_TIMEOUT = 5.0
+"""A burst ends after waiting this long for locked work: its transaction may stay open for hours."""
+QUEUE_SUSPENSION = 5.0
+"""A queue whose claim raised is left out for this long, so that it does not slow the others."""
+
+# Claiming ahead
+
+AHEAD_HORIZON = 0.02
+"""Only jobs that should start within this time are claimed ahead, as no other worker gets them."""
+AHEAD_HOLD = 0.1
+"""A job that has waited this long for a slot is given back, so a slow handler cannot hold it up."""
+PACE_MEMORY = 0.1
+"""The rate of handlers is averaged over this much work, so that it follows a change quickly."""
+AHEAD_COOL_DOWN = 1.0
+"""After giving jobs back, a worker claims none ahead for this long, or it would take them again."""
+
+# Handlers
+
+KEY_BATCH_SLICE = 1.0
+"""A key batch starts no further job after this long, so that other keys get its slot."""
+KEY_BATCH_LINGER = 0.05
+"""The outcomes of a running key batch are collected for this long, to be reported in one call."""
+LOOP_PATIENCE = 1.0
+"""A job waits this long for the application's loop. A loop that was only slow loses nothing: its
+jobs go back unchanged, and it claims again as soon as it runs."""
+HUNG_AFTER = 1.0
+"""A handler gets this long to clean up after its timeout or lease, before it counts as hung."""
+BUSY_KEY_DELAY = 1.0
+"""A job is deferred by this much while a lost handler runs its key, or it would return at once."""
+BLOCKED_KEY_LIMIT = 300.0
+"""A worker counts as dead once a hung handler has held up a key this long: only a restart helps."""
+
+# Recurring calls
+
+KEY_BATCH_RENEWAL = 1.0
+"""A key batch is renewed this often, since the verdicts also tell of cancellations and pauses."""
+BUSY_HEARTBEAT = 1.0
+"""Between heartbeats while jobs run. It bounds the delay of cancellations and progress."""
+IDLE_HEARTBEAT = 60.0
+"""The most between heartbeats of an idle worker, which only has to stay listed."""
+LEASE_FAILURE_POLL = 60.0
+"""Between looks for jobs that another session failed for a lost lease, of which no notice tells."""
+SLOW_TIMER = 0.25
+"""A timer whose call took this long moves to its own connection, so that claims do not wait."""
+
+# Connections
+
+SLOW_CALL = 5.0
+"""A worker is not ready after this long without an answer, since it cannot claim meanwhile."""
+ANSWER_MARGIN = 2.0
+"""Added to a call's deadline, so that the error of statement_timeout can arrive first."""
+JUST_USED = 0.002
+"""A connection is not tested this soon after a call. That is safe: a failed call is repeated."""
+PROBE_TIMEOUT = 5.0
+"""A health probe's request may take this long, so that a silent client cannot keep a socket."""
+
+# Stopping
+
+GRACE = 2.0
+"""For each step of a shutdown, so that no stuck handler or call keeps the worker from ending."""
+LATE_RESTART = 5.0
+"""A job that delays a restart for this long is logged, since nothing is claimed meanwhile."""
+CHILD_EXIT_TIMEOUT = 5.0
+"""An idle handler process gets this long to run its exit handlers before it is killed."""
+RESTART_THREAD_TIMEOUT = 5.0
+"""A restart waits this long for threads that are not daemons, which may never end."""
+RESTART_EXIT_TIMEOUT = 30.0
+"""A restart interrupts an exit handler after this long, since nothing serves the queues."""
