@@ -14,8 +14,8 @@ from pgbaton._serde.arguments import (
     argument,
     check_duration,
     interval,
+    required_text,
     text,
-    word,
     wrong_type,
 )
 from pgbaton.client import AsyncClient
@@ -55,11 +55,11 @@ class Schedule:
 
     def __post_init__(self) -> None:
         if self.when is None or isinstance(self.when, str):
-            word(self.when)
+            required_text(self.when)
         else:
             check_duration(self.when, "a cron expression")
-        word(self.time_zone)
-        word(self.missed_runs)
+        required_text(self.time_zone)
+        required_text(self.missed_runs)
         text(self.name)
         if not isinstance(self.arguments, Mapping):
             raise wrong_type(self.arguments, "an object", "a dict of arguments")

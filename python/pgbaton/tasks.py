@@ -24,12 +24,12 @@ from pgbaton._serde.arguments import (
     check_duration,
     check_function,
     check_options,
+    checked_iterable,
     integer,
     json_value,
-    several,
+    required_text,
     text,
     with_tenant,
-    word,
     wrong_type,
 )
 from pgbaton._serde.codec import DEFAULT_CODEC, Codec
@@ -411,7 +411,7 @@ class Task(Generic[P, R]):
     ) -> str | None:
         defaults = {name: p.default for name, p in self._signature.parameters.items()}
         known = {**defaults, **given}
-        return made_of(make, parts, known, f"the {what} of {self.name}")
+        return computed_key(make, parts, known, f"the {what} of {self.name}")
 
 
 def task(
@@ -463,9 +463,9 @@ def task(
             the key names arguments that it lacks, an option is unknown, or a value has the wrong
             type.
     """
-    word(queue)
+    required_text(queue)
     text(name)
-    earlier = tuple(map(word, several(aliases)))
+    earlier = tuple(map(required_text, checked_iterable(aliases)))
     integer(memory_limit)
     check_duration(timeout)
     check_options(options)
@@ -548,7 +548,7 @@ def names_for(
     return named if len(named) == len(parts) else None
 
 
-def made_of(
+def computed_key(
     key: Callable[..., Any], names: Iterable[str] | None, given: Mapping[str, Any], what: str
 ) -> str | None:
     """Converts a key to text.

@@ -30,7 +30,7 @@ from pgbaton._runtime.handlers.hooks import (
 from pgbaton._runtime.handlers.routing import Handlers
 from pgbaton._runtime.jobs.run import Handler, RunningJob, current_job
 from pgbaton._runtime.outcomes import Cancelled, Fail, Retry, Rules, Snooze, check_rules
-from pgbaton._runtime.settings import Counts, Default, Settings
+from pgbaton._runtime.settings import Counts, DefaultInt, Settings
 from pgbaton._runtime.supervisor import Supervisor
 from pgbaton._runtime.system.memory import resident_memory
 from pgbaton._serde.arguments import (
@@ -39,12 +39,12 @@ from pgbaton._serde.arguments import (
     check_boolean,
     check_duration,
     check_function,
+    checked_iterable,
     integer,
     interval,
-    several,
+    required,
+    required_text,
     text,
-    there,
-    word,
     wrong_type,
 )
 from pgbaton._serde.codec import Encode, check_coder
@@ -66,8 +66,8 @@ __all__ = [
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 Hook = TypeVar("Hook", bound=Callable[[Failure], Any])
-_CAPACITY = Default(10)
-_BATCH_SIZE = Default(100)
+_CAPACITY = DefaultInt(10)
+_BATCH_SIZE = DefaultInt(100)
 
 
 class Worker:
@@ -169,7 +169,7 @@ class Worker:
         with argument("lease"):
             interval(lease)
         with argument("tags"):
-            own_tags = tuple(map(word, several(tags)))
+            own_tags = tuple(map(required_text, checked_iterable(tags)))
         if min(capacity, batch_size, *own.values()) < 1:
             raise ValueError(
                 f"capacity is {capacity}, batch_size is {batch_size}, queue_capacity is {own}:"
@@ -254,7 +254,7 @@ class Worker:
             ValueError: there is such a handler already, or a memory_limit without process.
             TypeError: the function cannot be run in that way.
         """
-        word(queue)
+        required_text(queue)
         text(job_type)
         integer(memory_limit)
         check_duration(timeout)
@@ -313,7 +313,7 @@ class Worker:
                 set on a worker without key_batch_size.
             TypeError: the function cannot be run in that way.
         """
-        word(queue)
+        required_text(queue)
         text(job_type)
         _check_bounds(1, max_size=max_size)
         if max_wait is not None:
@@ -336,7 +336,7 @@ class Worker:
                 kind,
                 timeout,
                 rules=rules,
-                max_size=max_size or Default(self._settings.batch_size),
+                max_size=max_size or DefaultInt(self._settings.batch_size),
                 is_filled=max_size is not None or max_wait is not None,
                 max_wait=max_wait.total_seconds() if max_wait else 0.0,
                 key_batches=key_batches,
@@ -603,8 +603,8 @@ def _capacities(given: Mapping[str, int] | None) -> dict[str, int]:
         if not isinstance(given, Mapping | None):
             raise wrong_type(given, "an object", "a dict of numbers by queue")
         for queue, number in (given or {}).items():
-            word(queue)
-            integer(there(number, "an integer", "an int"))
+            required_text(queue)
+            integer(required(number, "an integer", "an int"))
     return dict(given or {})
 
 
@@ -629,13 +629,13 @@ def _check_bounds(least: int, **given: int | None) -> None:
 def _check_numbers(**given: int) -> None:
     for name, value in given.items():
         with argument(name):
-            integer(there(value, "an integer", "an int"))
+            integer(required(value, "an integer", "an int"))
 
 
 def _check_durations(**given: timedelta) -> None:
     for name, value in given.items():
         with argument(name):
-            check_duration(there(value, "a duration", "a timedelta"))
+            check_duration(required(value, "a duration", "a timedelta"))
 
 
 def _check_switches(**given: bool) -> None:

@@ -11,11 +11,11 @@ from typing import Any, TypeAlias
 from pgbaton._serde.arguments import (
     Json,
     check_boolean,
+    checked_iterable,
     integer,
     interval,
     json_value,
     result_value,
-    several,
     text,
     wrong_type,
 )
@@ -86,7 +86,7 @@ def outcome_list(
         return None
     if isinstance(reports, list) and not reports:
         return "[]"
-    return f"[{','.join(_outcome(report, encode) for report in several(reports))}]"
+    return f"[{','.join(_outcome(report, encode) for report in checked_iterable(reports))}]"
 
 
 def _outcome(report: JobReport, encode: Callable[[Any, int], Json]) -> str:
@@ -126,7 +126,7 @@ def subscription_list(subscriptions: Iterable[Subscription] | None) -> str | Non
     if isinstance(subscriptions, FixedSubscriptions):
         return subscriptions.json
     entries = []
-    for pair in several(subscriptions):
+    for pair in checked_iterable(subscriptions):
         if not isinstance(pair, tuple | list) or len(pair) != 2:
             raise wrong_type(pair, "a subscription", "a pair (queue, job type or None)")
         options = pair.options if isinstance(pair, NarrowedSubscription) else {}

@@ -23,7 +23,7 @@ def is_conflict(error: psycopg.Error) -> bool:
     return error.sqlstate in CONFLICTS
 
 
-def passes(error: psycopg.Error) -> bool:
+def is_transient(error: psycopg.Error) -> bool:
     """Whether the same call may succeed later."""
     if is_connection_lost(error):
         return True

@@ -266,17 +266,17 @@ def can_be_logged(error: BaseException) -> bool:
 def message_of(error: BaseException, with_place: bool = True) -> str:
     """For example `ValueError: no funds (shop.py:12 in charge)`."""
     try:
-        said = str(error)
+        text = str(error)
     except Exception as broken:  # its __str__ is the handler's code too
-        said = f"its message cannot be read: {broken!r}"
+        text = f"its message cannot be read: {broken!r}"
     if isinstance(error, Retry | Fail):
-        return cleaned(said)
+        return cleaned(text)
     if vars(error).get("__notes__") == [UNSTORED]:
-        said += f"; {UNSTORED}"
+        text += f"; {UNSTORED}"
     name = name_of(type(error))
     frame = location_of(error) if with_place else None
     where = "" if frame is None else f" ({frame.filename}:{frame.lineno} in {frame.name})"
-    return cleaned(f"{name}: {said}" if said else name, where)
+    return cleaned(f"{name}: {text}" if text else name, where)
 
 
 def name_of(kind: type[BaseException]) -> str:

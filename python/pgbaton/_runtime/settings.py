@@ -10,7 +10,7 @@ from pgbaton._connection.policy import Dsn
 from pgbaton._serde.arguments import Interval
 
 
-class Default(int):
+class DefaultInt(int):
     """A setting that the user did not give."""
 
 

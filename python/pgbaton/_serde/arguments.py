@@ -163,16 +163,16 @@ def wrong_type(value: object, wanted: str, way: str) -> TypeError:
     return TypeError(f"{reprlib.repr(value)} is not {wanted}: pass {way}")
 
 
-def there(value: Any, wanted: str, way: str) -> Any:
+def required(value: Any, wanted: str, way: str) -> Any:
     """The value, which must not be None."""
     if value is None:
         raise wrong_type(value, wanted, way)
     return value
 
 
-def word(value: Any) -> str:
+def required_text(value: Any) -> str:
     """A required string."""
-    return str(text(there(value, "a string", "a str")))
+    return str(text(required(value, "a string", "a str")))
 
 
 def check_function(value: object, way: str) -> None:
@@ -260,16 +260,16 @@ def result_value(value: Json) -> str | None:
 
 
 def texts(values: Iterable[str | None] | None) -> Argument:
-    return None if values is None else array(map(text, several(values)))
+    return None if values is None else array(map(text, checked_iterable(values)))
 
 
 def with_tenant(tags: Iterable[str] | None, tenant: str | None) -> Iterable[str] | None:
     """The tags, and the one that stands for the tenant if there is one."""
     if tenant is None:
         return tags
-    given = [] if tags is None else list(several(tags))
+    given = [] if tags is None else list(checked_iterable(tags))
     with argument("tenant"):
-        own = _tenants.tag_of(word(tenant))
+        own = _tenants.tag_of(required_text(tenant))
         for tag in given:
             if isinstance(tag, str) and tag.startswith(_tenants.PREFIX) and tag != own:
                 raise ValueError(
@@ -281,19 +281,19 @@ def with_tenant(tags: Iterable[str] | None, tenant: str | None) -> Iterable[str]
 def integers(values: Iterable[int] | None) -> Argument:
     if type(values) is list and set(map(type, values)) == {int}:  # the same, ten times as fast
         return f"{{{str(values)[1:-1]}}}"
-    return None if values is None else array(map(integer, several_ids(values)))
+    return None if values is None else array(map(integer, checked_ids(values)))
 
 
 def intervals(values: Iterable[Interval] | None) -> Argument:
-    return None if values is None else array(map(interval, several(values)))
+    return None if values is None else array(map(interval, checked_iterable(values)))
 
 
 def json_values(values: Iterable[Json] | None) -> Argument:
-    return None if values is None else JsonList(map(json_value, several(values)))
+    return None if values is None else JsonList(map(json_value, checked_iterable(values)))
 
 
 def result_values(values: Iterable[Json] | None) -> Argument:
-    return None if values is None else JsonList(map(result_value, several(values)))
+    return None if values is None else JsonList(map(result_value, checked_iterable(values)))
 
 
 def key_paths(values: Iterable[Iterable[str]] | None) -> Argument:
@@ -303,7 +303,7 @@ def key_paths(values: Iterable[Iterable[str]] | None) -> Argument:
 def job_list(values: Iterable[NewJob] | None) -> Argument:
     if values is None:
         return None
-    jobs = [_numbered(number, value) for number, value in enumerate(several(values), 1)]
+    jobs = [_numbered(number, value) for number, value in enumerate(checked_iterable(values), 1)]
     has_text = any(isinstance(job.get("payload"), JsonText) for job in jobs)
     return json_value(JsonText(write(jobs)) if has_text else jobs)
 
@@ -358,7 +358,7 @@ def _headers(values: Mapping[str, str] | None) -> dict[str, str] | None:
 
 
 def _list_of(convert: Any) -> Any:
-    return lambda values: None if values is None else [convert(v) for v in several(values)]
+    return lambda values: None if values is None else [convert(v) for v in checked_iterable(values)]
 
 
 def _number(value: int | None) -> int | None:
@@ -429,7 +429,7 @@ _IN_A_JOB: Mapping[str, Any] = {
 }
 
 
-def several(values: Iterable[Any]) -> Iterable[Any]:
+def checked_iterable(values: Iterable[Any]) -> Iterable[Any]:
     """Rejects a single string where an iterable of strings is expected."""
     if isinstance(values, str | bytes | Mapping):
         raise TypeError(f"{reprlib.repr(values)} is one value: pass a list")
@@ -438,9 +438,9 @@ def several(values: Iterable[Any]) -> Iterable[Any]:
     return values
 
 
-def several_ids(values: Iterable[int]) -> Iterable[int]:
+def checked_ids(values: Iterable[int]) -> Iterable[int]:
     """Also accepts a mapping by job id, such as the result of a call for many jobs."""
-    return values.keys() if isinstance(values, Mapping) else several(values)
+    return values.keys() if isinstance(values, Mapping) else checked_iterable(values)
 
 
 def _storable(value: str) -> str:

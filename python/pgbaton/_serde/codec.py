@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import Any, TypeAlias, TypeVar
 
 from pgbaton._serde import pydantic_models
-from pgbaton._serde.arguments import DEFAULT, Json, NewJob, json_value, several
+from pgbaton._serde.arguments import DEFAULT, Json, NewJob, checked_iterable, json_value
 from pgbaton._serde.json_text import JsonText
 
 T = TypeVar("T")
@@ -197,11 +197,13 @@ class Encoder:
     def payloads(self, values: Iterable[Any], queue: str, job_type: str | None) -> Iterable[Json]:
         if self.encode is None:
             return values
-        places = ((f"job {number}", value) for number, value in enumerate(several(values), 1))
+        places = (
+            (f"job {number}", value) for number, value in enumerate(checked_iterable(values), 1)
+        )
         return [self.payload(value, queue, job_type, place) for place, value in places]
 
     def jobs(self, queue: str, jobs: Iterable[NewJob]) -> Iterable[NewJob]:
-        return jobs if self.encode is None else self._jobs(queue, several(jobs))
+        return jobs if self.encode is None else self._jobs(queue, checked_iterable(jobs))
 
     def published(self, value: Any, topic: str) -> Json:
         if self.encode is None:
@@ -218,7 +220,7 @@ class Encoder:
         named = [f"the result of job {id}" for id in known]
         return [
             self._result(value, named[place] if place < len(named) else f"result {place + 1}")
-            for place, value in enumerate(several(values))
+            for place, value in enumerate(checked_iterable(values))
         ]
 
     def checked_result(self, value: Any, job_id: int) -> Json:

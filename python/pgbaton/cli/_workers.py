@@ -19,7 +19,7 @@ import psycopg
 import typer
 
 from pgbaton._connection.policy import retry_delays
-from pgbaton._connection.transient import is_conflict, passes
+from pgbaton._connection.transient import is_conflict, is_transient
 from pgbaton._runtime.system.restart import restart, run_reloading
 from pgbaton._util.text import printable, sentence
 from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
@@ -154,7 +154,7 @@ def maintain(
         try:
             _say_what(client.run_maintenance())
         except psycopg.Error as error:
-            if not passes(error):
+            if not is_transient(error):
                 raise
             _say_why(error)
     _maintain_until(stop, dsn, every)
@@ -185,7 +185,7 @@ def _end_in_time(stop: Stop) -> None:
 
 
 def _say_why(error: psycopg.Error) -> None:
-    is_away = passes(error) and not is_conflict(error)
+    is_away = is_transient(error) and not is_conflict(error)
     what = "cannot use the database" if is_away else "run_maintenance failed"
     say(f"pgbaton: {what}: {printable(sentence(error))}")
 

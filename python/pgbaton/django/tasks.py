@@ -26,8 +26,8 @@ from pgbaton._serde.arguments import (
     argument,
     check_duration,
     check_function,
+    checked_iterable,
     result_value,
-    several,
     with_tenant,
 )
 from pgbaton.django._connections import client, problem_of, savepoint
@@ -49,7 +49,7 @@ from pgbaton.django._results import history_of, local, raised_error, stored_erro
 from pgbaton.errors import UnknownJob
 from pgbaton.models import ClaimedJob, JobAttempt, JobInfo, JobState
 from pgbaton.schedules import Schedules, schedules_of
-from pgbaton.tasks import BadArguments, made_of, names_for, scoped, signature_of
+from pgbaton.tasks import BadArguments, computed_key, names_for, scoped, signature_of
 
 __all__ = ["PgbatonBackend", "PgbatonTask", "task"]
 
@@ -155,7 +155,7 @@ class PgbatonTask(TaskOf[P, R]):
             "run_after": run_after,
             "backend": backend,
             "singleton_key": singleton_key,
-            "tags": None if tags is None else tuple(several(tags)),
+            "tags": None if tags is None else tuple(checked_iterable(tags)),
             "dedup_id": dedup_id,
             "on_duplicate": on_duplicate,
             "max_attempts": max_attempts,
@@ -269,7 +269,7 @@ def task(
             takes_context=takes_context,
             run_after=None,
             singleton_key=singleton_key,
-            tags=tuple(several(tags)),
+            tags=tuple(checked_iterable(tags)),
             dedup_id=dedup_id,
             on_duplicate=on_duplicate,
             max_attempts=max_attempts,
@@ -543,7 +543,7 @@ def made_by(
     bound = signature_of(task.func).bind(*context, *args, **kwargs)
     bound.apply_defaults()
     what = f"the {option} of {task.name}"
-    return made_of(key, names_for(key, bound.arguments, what), bound.arguments, what)
+    return computed_key(key, names_for(key, bound.arguments, what), bound.arguments, what)
 
 
 def is_call(payload: Any) -> bool:

@@ -41,7 +41,7 @@ PRETTY_PRINTED = ("payload", "result")
 async def live(request: Request) -> Response:
     """GET /ui/live"""
     state = state_of(request)
-    return Events(state.gateway.watch(state.caller).pictures(), state.gateway.stopping)
+    return Events(state.gateway.watch(state.caller).events(), state.gateway.stopping)
 
 
 async def job(request: Request) -> Response:

@@ -15,7 +15,7 @@ from pgbaton._client.aio.client import AsyncClient
 from pgbaton.http._responses import answer, number, queue_of
 from pgbaton.http._routes import Route
 from pgbaton.http._state import state_of
-from pgbaton.http._watch import for_browser, seen
+from pgbaton.http._watch import for_browser, rows_or_error
 
 MAX_ATTEMPTS = 20
 MAX_CAUSES = 50
@@ -77,7 +77,7 @@ async def overview(request: Request) -> Response:
         raise HTTPException(400, f"period is one of {', '.join(PERIODS)}")
     length, step = PERIODS[period]
     history = await client.queue_history(queue, length, step)
-    queues = await seen(client.list_queues())  # refused to a role that only monitors
+    queues = await rows_or_error(client.list_queues())  # refused to a role that only monitors
     found = {
         "period": length,
         "step": step,

@@ -60,9 +60,9 @@ class History:
             for queue in series.keys() - queues:
                 del series[queue]
 
-    def told(self) -> dict[str, Any]:
+    def series(self) -> dict[str, Any]:
         """The series whose values changed."""
-        return {"ages": moving(self._ages), "counts": moving(self._counts)}
+        return {"ages": changing_series(self._ages), "counts": changing_series(self._counts)}
 
 
 Series: TypeAlias = dict[str, deque[tuple[float, ...]]]
@@ -82,7 +82,7 @@ def remember(series: Series, queue: str, point: tuple[float, ...]) -> None:
         points.popleft()
 
 
-def moving(series: Series) -> dict[str, list[tuple[float, ...]]]:
+def changing_series(series: Series) -> dict[str, list[tuple[float, ...]]]:
     return {
         queue: list(points)
         for queue, points in series.items()
@@ -109,18 +109,18 @@ class Watch:
         for page in self._pages:
             page.set()
 
-    def told(self) -> dict[str, Any]:
+    def history(self) -> dict[str, Any]:
         """The recorded history."""
-        return self._history.told()
+        return self._history.series()
 
-    async def pictures(self) -> AsyncGenerator[bytes, None]:
+    async def events(self) -> AsyncGenerator[bytes, None]:
         """Yields the history, then each new snapshot. A slow reader skips snapshots."""
         new = asyncio.Event()
         self._pages.add(new)
         if self._task is None or self._task.done():
             self._task = asyncio.create_task(self._poll())
         try:
-            yield event("past", self.told())
+            yield event("past", self.history())
             while not self._has_ended:
                 await wait_for_event(new, 60)
                 new.clear()
@@ -132,11 +132,11 @@ class Watch:
     async def _poll(self) -> None:
         sees_limits = True
         while self._pages and not self._has_ended:
-            seen = await snapshot(self._client, self._every, sees_limits, self._clock)
+            current = await snapshot(self._client, self._every, sees_limits, self._clock)
             # A monitor-only role may not read limits; do not ask again.
-            sees_limits = sees_limits and seen["limits"].get("code") != "42501"
-            self._history.note(seen)
-            self._latest = event("picture", seen)
+            sees_limits = sees_limits and current["limits"].get("code") != "42501"
+            self._history.note(current)
+            self._latest = event("picture", current)
             for page in self._pages:
                 page.set()
             await asyncio.sleep(self._every)
@@ -165,8 +165,8 @@ def event(name: str, content: dict[str, Any]) -> bytes:
 async def chart_data(client: AsyncClient, max_age: timedelta, clock: Clock) -> dict[str, Any]:
     """The data behind the charts."""
     return {
-        "queues": await seen(client.estimate_live_stats()),
-        "totals": await seen(client.job_totals(max_age=max_age)),
+        "queues": await rows_or_error(client.estimate_live_stats()),
+        "totals": await rows_or_error(client.job_totals(max_age=max_age)),
         "at": await time_or_none(clock),
     }
 
@@ -185,9 +185,9 @@ async def snapshot(
     data = await chart_data(client, timedelta(seconds=2 * every), clock)
     return data | {
         "failing": await failing(client, data["queues"].get("rows", [])),
-        "limits": await seen(client.list_queue_limits()) if with_limits else {},
-        "workers": await seen(client.list_workers()),
-        "health": await seen(client.health()),
+        "limits": await rows_or_error(client.list_queue_limits()) if with_limits else {},
+        "workers": await rows_or_error(client.list_workers()),
+        "health": await rows_or_error(client.health()),
     }
 
 
@@ -195,10 +195,10 @@ async def failing(client: AsyncClient, stats: list[LiveStat]) -> list[FailingQue
     """Skips the query while all queues are idle. A backlog can hide retries from `stats`."""
     if not any(s.retrying or s.recovered or s.processing or s.pending or s.waiting for s in stats):
         return []
-    return failing_queues((await seen(client.retry_causes())).get("rows", []))
+    return failing_queues((await rows_or_error(client.retry_causes())).get("rows", []))
 
 
-async def seen(call: Awaitable[list[Any]]) -> dict[str, Any]:
+async def rows_or_error(call: Awaitable[list[Any]]) -> dict[str, Any]:
     try:
         rows = await call
     except psycopg.Error as error:

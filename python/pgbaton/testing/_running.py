@@ -236,11 +236,11 @@ class Running:
             return None
         failure = Failure(run.job, outcome.error, outcome.message, kind == "failed")
         for observer in self._hooks.observers_of(failure):
-            told = observer(failure)
-            if inspect.isawaitable(told):
+            returned = observer(failure)
+            if inspect.isawaitable(returned):
                 if not self._target.is_async:
                     raise RuntimeError(f"{observer!r} is asynchronous: await run_jobs")
-                await told
+                await returned
         return failure
 
 

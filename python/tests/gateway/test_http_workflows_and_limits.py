@@ -194,7 +194,7 @@ def test_limits_that_are_refused_are_not_asked_for_again() -> None:
         return datetime(2030, 1, 1, tzinfo=UTC)
 
     async def look(eye: Any) -> None:
-        pictures = _watch.Watch(eye, 0.01, clock).pictures()
+        pictures = _watch.Watch(eye, 0.01, clock).events()
         for _ in range(5):
             await anext(pictures)
         await pictures.aclose()  # type: ignore[attr-defined]
@@ -215,10 +215,10 @@ def test_charts_begin_before_any_page_was_opened(
         looking = asyncio.create_task(gateway.remember())
         watch = gateway.watch(gateway.settings.anyone)
         try:
-            while not watch.told()["ages"].get(queue):
+            while not watch.history()["ages"].get(queue):
                 client.enqueue_job(queue)
                 await asyncio.sleep(0.05)
-            return watch.told()["ages"]
+            return watch.history()["ages"]
         finally:
             looking.cancel()
             await gateway.close()

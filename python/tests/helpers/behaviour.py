@@ -47,6 +47,41 @@ HARNESS = {"python/tests/conftest.py": TESTS / "conftest.py"} | {
     f"python/tests/{name}.py": TESTS / f"helpers/{name}.py"
     for name in ("polling", "prerequisites", "profiled", "sampling", "session_pool", "tiers")
 }
+# Internals that the baseline's tests import or patch, and what they are called today.
+MOVED = {
+    "_runtime import advice": "_runtime.claiming import advice",
+    "_runtime import timers": "_runtime.background import timers",
+    "_runtime.database.SLOW_CALL": "_runtime.timing.SLOW_CALL",
+    "_runtime.executor.HOLD": "_runtime.timing.AHEAD_HOLD",
+    "_runtime.executor.HUNG_AFTER": "_runtime.timing.HUNG_AFTER",
+    "_runtime.executor.KEY_BATCH_SLICE": "_runtime.timing.KEY_BATCH_SLICE",
+    "_runtime.fetcher.BURST_TIMEOUT": "_runtime.timing.BURST_TIMEOUT",
+    "_runtime.health import": "_runtime.background.health import",
+    "_runtime.pace import": "_runtime.execution.pace import",
+    "_runtime.pace.HORIZON": "_runtime.timing.AHEAD_HORIZON",
+    "_runtime.processes import": "_runtime.handlers.processes import",
+    "_runtime.queues import": "_runtime.claiming.queues import",
+    "_runtime.queues.SUSPENSION": "_runtime.timing.QUEUE_SUSPENSION",
+    "_runtime.registry import": "_runtime.jobs.registry import",
+    "_runtime.running import": "_runtime.jobs.run import",
+    "_runtime.slots import": "_runtime.jobs.slots import",
+    "_runtime.slots.BLOCKED_KEY_LIMIT": "_runtime.timing.BLOCKED_KEY_LIMIT",
+    "_runtime.threads.Thread": "_runtime.handlers.threads.Thread",
+    "_util import ignored_keys": "_client import ignored_keys",
+    "_watch.moving(": "_watch.changing_series(",
+    "clock).pictures(": "clock).events(",
+    "executor.runner": "executor.pool",
+    'timers, "SLOW_TIMER"': '"pgbaton._runtime.timing.SLOW_TIMER"',
+    "watch.told(": "watch.history(",
+}
+
+
+def follow_moves(tree: Path) -> None:
+    moved = re.compile("|".join(map(re.escape, MOVED)))
+    for path in tree.glob("python/tests/**/*.py"):
+        text, changes = moved.subn(lambda found: MOVED[found[0]], path.read_text("utf-8"))
+        if changes:
+            path.write_text(text, "utf-8")
 
 
 def copy(source: Path, tree: Path, paths: tuple[str, ...]) -> None:
@@ -64,6 +99,7 @@ def make_tree(tree: Path, code: Path) -> None:
         sys.exit(f"this check needs a git clone that contains commit {BASELINE[:8]}")
     tree.mkdir(parents=True)
     subprocess.run(["tar", "-x", "-C", tree], input=archive.stdout, check=True)
+    follow_moves(tree)
     copy(code, tree, PRODUCT)
     for path, current in (HELPERS | HARNESS).items():
         shutil.copy2(current, tree / path)

@@ -32,7 +32,6 @@ class InsightCalls(Caller):
             KeyInfo: without a holder or waiting jobs if the key has none.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
             psycopg.errors.InvalidParameterValue: the key is empty, or max_rows is out of range.
         """
@@ -54,7 +53,6 @@ class InsightCalls(Caller):
             list[KeyBacklog]: the largest backlog first.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
             psycopg.errors.InvalidParameterValue: max_rows is out of range.
         """
@@ -75,7 +73,6 @@ class InsightCalls(Caller):
             list[FailureCause]: the most frequent first. `act_on_jobs` takes a cause as a filter.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not operate the queue.
             psycopg.errors.InvalidParameterValue: max_jobs is out of range.
         """
@@ -93,7 +90,6 @@ class InsightCalls(Caller):
             list[RetryCause]: the most frequent first; large counts are estimates.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
         """
         return await self._rows(RetryCause, "retry_causes", {}, queue=text(queue))
@@ -122,7 +118,6 @@ class InsightCalls(Caller):
             list[LiveStat]: sorted by name.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
         """
         return await self._rows(LiveStat, "estimate_live_stats", {}, queue=text(queue))
@@ -149,7 +144,6 @@ class InsightCalls(Caller):
             list[QueueHistoryPoint]: oldest first, one for each step that has a sample.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
             psycopg.errors.InvalidParameterValue: period or step is out of range.
         """

@@ -158,8 +158,6 @@ class MonitorCalls(OutcomeCalls):
             FoundJobs: the ids, and the cursor for the next call.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: an unknown key, or a value out of range.
         """
         return await self._row(
@@ -208,9 +206,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             list[QueueStat]: sorted by name.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return await self._rows(QueueStat, "queue_stats", {}, queue=text(queue))
 
@@ -226,10 +221,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             list[LiveStat]: sorted by name.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(LiveStat, "live_stats", {}, queue=text(queue), most=integer(most))
 
@@ -249,8 +240,6 @@ class MonitorCalls(OutcomeCalls):
             list[JobTotal]: sorted by name.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: max_age is out of range.
         """
         return await self._rows(
@@ -278,7 +267,6 @@ class MonitorCalls(OutcomeCalls):
             its queues.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
         """
         return await self._rows(WorkerInfo, "list_workers", {}, queue=text(queue))
@@ -291,10 +279,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             list[FifoStat]: sorted by queue, the largest backlog first.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(FifoStat, "fifo_stats", {}, queue=text(queue))
 
@@ -314,9 +298,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             Json: the payload; None if there is none.
-
-        Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(unchanged, "kv_get", {"key": texts(key)})
 
@@ -330,7 +311,6 @@ class MonitorCalls(OutcomeCalls):
             list[KvEntry]: sorted by path.
 
         Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.NullValueNotAllowed: the prefix is None.
         """
         return await self._rows(KvEntry, "kv_list", {"prefix": texts(prefix)})
@@ -343,10 +323,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             bool: true if its policy is standard and its setting key_warning is not off.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(bool, "ignores_keys", {"queue": text(queue)})
 

@@ -101,9 +101,6 @@ class OperatorCalls(Caller):
 
         Returns:
             list[str]: the keys, sorted.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return await self._values(str, "get_blocked_keys", {"queue": text(queue)})
 
@@ -118,9 +115,6 @@ class OperatorCalls(Caller):
 
         Returns:
             list[BlockedKey]: longest blocked first.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return await self._rows(
             BlockedKey,
@@ -151,7 +145,6 @@ class OperatorCalls(Caller):
             FoundJobs: the ids, and the cursor for the next call.
 
         Raises:
-            UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: max_rows is out of range.
         """
         return await self._row(
@@ -196,7 +189,6 @@ class OperatorCalls(Caller):
             list[BlockedJob]: longest blocked first.
 
         Raises:
-            UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: max_rows is out of range.
         """
         return await self._rows(
@@ -212,7 +204,6 @@ class OperatorCalls(Caller):
             reason (str): for the audit log; default none.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it has no pending dependency, is running, or has finished.
         """
@@ -231,7 +222,6 @@ class OperatorCalls(Caller):
             extra_attempts (int): attempts to grant beyond its limit; default 1.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it has not failed.
             DuplicateJob: the policy of the queue does not allow it.
@@ -256,8 +246,6 @@ class OperatorCalls(Caller):
             int: the number of jobs affected.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             DuplicateJob: the policy of the queue does not allow one of them; none is retried.
             psycopg.errors.InvalidParameterValue: an unknown key, or a value out of range.
         """
@@ -298,8 +286,6 @@ class OperatorCalls(Caller):
             JobActions: the number of jobs affected, and the cursor for the next call.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: an unknown key or action, a value out of range, or
                 an argument that belongs to another action.
         """
@@ -324,7 +310,6 @@ class OperatorCalls(Caller):
             reason (str): for the audit log; default none.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it has not failed.
         """
@@ -348,7 +333,6 @@ class OperatorCalls(Caller):
             str: ok, or in_line when earlier jobs of its key, or its dependencies, must run first.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it is running, has failed or has finished.
             psycopg.errors.InvalidParameterValue: run_at is outside the years 1 to 9999.
@@ -375,7 +359,6 @@ class OperatorCalls(Caller):
             str: ok, or in_line when earlier jobs of its key must run first.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it is running, has failed or has finished.
             TooManyLanes: the queue may have no more combinations of priority, job_type and tags.
@@ -396,7 +379,6 @@ class OperatorCalls(Caller):
             job_id (int): the job's id.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it is running or has finished.
         """
@@ -432,7 +414,6 @@ class OperatorCalls(Caller):
             int: the number of jobs affected.
 
         Raises:
-            UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: the timeout is out of range.
         """
         return await self._value(
@@ -450,10 +431,6 @@ class OperatorCalls(Caller):
 
         Returns:
             int: the number of jobs affected.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(int, "reset_running_jobs", {}, queue=text(queue))
 
@@ -469,9 +446,7 @@ class OperatorCalls(Caller):
             reason (str): for the audit log, not empty.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: jobs do not hold keys under the queue's policy.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: the reason is missing.
         """
         await self._run(
@@ -516,8 +491,6 @@ class OperatorCalls(Caller):
             list[DeadJob]: each job and why it failed.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: a number is negative.
         """
         return await self._rows(
@@ -541,7 +514,6 @@ class OperatorCalls(Caller):
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it has not failed.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._row(DeadJob, "get_dead_job", {"job_id": integer(job_id)})
 
@@ -560,7 +532,6 @@ class OperatorCalls(Caller):
             UnknownJob: there is no such job.
             InvalidState: it has not failed.
             DuplicateJob: the policy of the queue allows no further job of the key.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(int, "requeue_dead_job", {"job_id": integer(job_id)})
 
@@ -573,7 +544,6 @@ class OperatorCalls(Caller):
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it has not failed.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         await self._run("delete_dead_job", {"job_id": integer(job_id)})
 
@@ -586,10 +556,6 @@ class OperatorCalls(Caller):
 
         Returns:
             int: the number of jobs affected.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(
             int, "purge_dead_jobs", {}, queue=text(queue), force=boolean(force)
@@ -603,9 +569,6 @@ class OperatorCalls(Caller):
 
         Returns:
             bool: whether the entry existed.
-
-        Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(bool, "kv_delete", {"key": texts(key)})
 
@@ -770,7 +733,6 @@ class OperatorCalls(Caller):
             datetime | None: when it runs next; None while it is paused.
 
         Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: there is no such schedule.
         """
         answer: datetime | None = await self._value(
@@ -788,7 +750,6 @@ class OperatorCalls(Caller):
             int: the id of the new job, or of the queued one if the policy allows no other.
 
         Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: there is no such schedule, or its queue no longer
                 accepts its job.
         """
@@ -802,9 +763,6 @@ class OperatorCalls(Caller):
 
         Returns:
             bool: whether it existed.
-
-        Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(bool, "drop_schedule", {"name": text(name)})
 
@@ -832,10 +790,6 @@ class OperatorCalls(Caller):
 
         Returns:
             list[PausedKeyInfo]: sorted by queue and key.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(
             PausedKeyInfo,
@@ -864,10 +818,6 @@ class OperatorCalls(Caller):
 
         Returns:
             list[AuditEntry]: the latest first.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(
             AuditEntry,

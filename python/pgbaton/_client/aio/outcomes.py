@@ -8,7 +8,7 @@ from datetime import timedelta
 from time import monotonic
 
 from pgbaton._client.aio.caller import Caller
-from pgbaton._serde.arguments import Argument, check_duration, integers, interval, several_ids
+from pgbaton._serde.arguments import Argument, check_duration, checked_ids, integers, interval
 from pgbaton.models import JobOutcome
 
 
@@ -18,7 +18,7 @@ class OutcomeCalls(Caller):
     async def _poll_outcomes(
         self, function: str, job_ids: Iterable[int], max_wait: timedelta | None, **given: Argument
     ) -> list[JobOutcome]:
-        ids = list(several_ids(job_ids))
+        ids = list(checked_ids(job_ids))
         integers(ids)  # raises if an id is invalid
         check_duration(max_wait)
         wanted = list(dict.fromkeys(ids))

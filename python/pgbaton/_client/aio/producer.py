@@ -108,7 +108,6 @@ class ProducerCalls(OutcomeCalls):
             int: the job's id. Ids do not imply an order.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: a job in after does not exist.
             KeyRequired: a FIFO queue and no singleton_key.
             DuplicateJob: the dedup_id already exists, or the policy allows no further job of the
@@ -299,8 +298,6 @@ class ProducerCalls(OutcomeCalls):
             topic_pattern (str): dot-separated words, * for one word, # for any number.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: the pattern is invalid, or above 255 bytes.
         """
         await self._run("subscribe", {"queue": text(queue), "topic_pattern": text(topic_pattern)})
@@ -314,10 +311,6 @@ class ProducerCalls(OutcomeCalls):
 
         Returns:
             bool: whether it existed.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(
             bool, "unsubscribe", {"queue": text(queue), "topic_pattern": text(topic_pattern)}
@@ -331,10 +324,6 @@ class ProducerCalls(OutcomeCalls):
 
         Returns:
             list[SubscriptionInfo]: sorted by queue and pattern.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(SubscriptionInfo, "list_subscriptions", {}, queue=text(queue))
 
@@ -347,10 +336,6 @@ class ProducerCalls(OutcomeCalls):
 
         Returns:
             int | None: the job's id; None if the queue does not have it, or no longer has it.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         answer: int | None = await self._value(
             unchanged, "job_id_of", {"queue": text(queue), "dedup_id": text(dedup_id)}

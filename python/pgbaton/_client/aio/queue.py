@@ -176,9 +176,7 @@ class QueueCalls(Caller):
             description (str): free text for operators.
 
         Raises:
-            UnknownQueue: there is no such queue.
             QueueNotEmpty: the policy would change while there are live jobs.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: a setting is out of range.
         """
         await self._run(
@@ -210,10 +208,8 @@ class QueueCalls(Caller):
             force (bool): off even when jobs wait for another one of their key; default false.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: its policy is neither standard nor fifo.
             QueueNotEmpty: off, with waiting jobs, without force.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         await self._run(
             "set_fifo_mode",
@@ -255,10 +251,8 @@ class QueueCalls(Caller):
             key_rate_burst (int): the same as rate_burst, for each key.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: key_limit needs the policy singleton; a per-key rate needs singleton or
                 fifo.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: a limit is out of range, or a rate is incomplete.
         """
         await self._run(
@@ -297,9 +291,6 @@ class QueueCalls(Caller):
 
         Args:
             queue (str): the queue's name.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         await self._run("pause_queue", {"queue": text(queue)})
 
@@ -308,9 +299,6 @@ class QueueCalls(Caller):
 
         Args:
             queue (str): the queue's name.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         await self._run("resume_queue", {"queue": text(queue)})
 
@@ -326,8 +314,6 @@ class QueueCalls(Caller):
             queue (str): the queue, for key_warning only.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: the name or the value is invalid.
         """
         await self._run("set_setting", {"name": text(name)}, value=text(value), queue=text(queue))
@@ -342,9 +328,7 @@ class QueueCalls(Caller):
             singleton_key (str): the key.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: jobs do not hold keys under the queue's policy.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         await self._run("pause_key", {"queue": text(queue), "singleton_key": text(singleton_key)})
 
@@ -356,9 +340,7 @@ class QueueCalls(Caller):
             singleton_key (str): the key.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: jobs do not hold keys under the queue's policy.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         await self._run("resume_key", {"queue": text(queue), "singleton_key": text(singleton_key)})
 
@@ -371,9 +353,7 @@ class QueueCalls(Caller):
                 Default false.
 
         Raises:
-            UnknownQueue: there is no such queue.
             QueueNotEmpty: it has live jobs, without force.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         await self._run("drop_queue", {"queue": text(queue)}, force=boolean(force))
 
@@ -389,7 +369,6 @@ class QueueCalls(Caller):
             action (str): enqueue, work, operate or monitor.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the caller is itself queue-restricted.
             psycopg.errors.UndefinedObject: there is no such role.
             psycopg.errors.InvalidParameterValue: the action is unknown.
@@ -410,7 +389,6 @@ class QueueCalls(Caller):
             bool: whether it existed.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the caller is itself queue-restricted.
             psycopg.errors.InvalidParameterValue: the action is unknown.
         """

@@ -19,7 +19,7 @@ from pgbaton._client.calls import Required, Rows
 from pgbaton._client.claim_loop import MAX_WAIT, ClaimLoop
 from pgbaton._connection.listener import Listener
 from pgbaton._connection.policy import Dsn
-from pgbaton._serde.arguments import Interval, several, word
+from pgbaton._serde.arguments import Interval, checked_iterable, required_text
 from pgbaton._serde.codec import Encode
 from pgbaton.models import ClaimedJob, Exchange, JobReport, Sleep, UnreadableJson
 
@@ -101,7 +101,6 @@ class Streams(WorkerCalls):
             AsyncIterator[list[ClaimedJob]]: batches of jobs that run now.
 
         Raises:
-            UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: an argument is out of range.
         """
         if worker_id is None or max_assigned_jobs == 0:  # report_and_claim would accept these
@@ -109,10 +108,10 @@ class Streams(WorkerCalls):
         stream = JobStream(
             self,
             worker_id,
-            list(several(tags)),
+            list(checked_iterable(tags)),
             max_assigned_jobs,
-            None if queues is None else list(several(queues)),
-            None if job_types is None else list(several(job_types)),
+            None if queues is None else list(checked_iterable(queues)),
+            None if job_types is None else list(checked_iterable(job_types)),
             lease,
             self._listener(listen_dsn),
         )
@@ -216,8 +215,8 @@ class JobStream(ClaimLoop):
         self._tags, self._queues, self._job_types = tags, queues, job_types
         self._subscriptions = [
             (queue, job_type)
-            for queue in ([None] if queues is None else map(word, queues))
-            for job_type in ([None] if job_types is None else map(word, job_types))
+            for queue in ([None] if queues is None else map(required_text, queues))
+            for job_type in ([None] if job_types is None else map(required_text, job_types))
         ]
         self._capacity, self._lease = capacity, lease
         # An idle registration has one filter, so streams that share a worker id need distinct names

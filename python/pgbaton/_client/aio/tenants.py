@@ -17,9 +17,6 @@ class TenantCalls(Caller):
             queue (str): the queue's name.
             enabled (bool): false turns it off, and removes the tenants' limits and pauses; default
                 true.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         await self._run("set_tenant_mode", {"queue": text(queue)}, enabled=boolean(enabled))
 
@@ -31,9 +28,6 @@ class TenantCalls(Caller):
 
         Returns:
             TenantMode: also for a queue without tenants.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return await self._row(TenantMode, "get_tenant_mode", {"queue": text(queue)})
 
@@ -55,7 +49,6 @@ class TenantCalls(Caller):
             rate_interval (timedelta): the length of that sliding window; default none.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: the queue has no tenants.
             psycopg.errors.InvalidParameterValue: the name or a limit is out of range.
         """
@@ -77,7 +70,6 @@ class TenantCalls(Caller):
             duration (timedelta): up to 31 days.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: the queue has no tenants.
             psycopg.errors.InvalidParameterValue: the name or the duration is out of range.
         """
@@ -94,7 +86,6 @@ class TenantCalls(Caller):
             tenant (str): its name.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: the queue has no tenants.
         """
         await self._run("resume_tenant", {"queue": text(queue), "tenant": text(tenant)})
@@ -116,9 +107,6 @@ class TenantCalls(Caller):
 
         Returns:
             list[TenantInfo]: by name, in byte order.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return await self._rows(
             TenantInfo,

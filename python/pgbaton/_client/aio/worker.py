@@ -74,7 +74,6 @@ class WorkerCalls(Caller):
             if none are claimable.
 
         Raises:
-            UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: an argument is out of range or an empty list.
         """
         return await self._rows(
@@ -720,10 +719,6 @@ class WorkerCalls(Caller):
 
         Returns:
             bool: if true, a worker must start each claimed job at most once.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._value(bool, "has_rate_limit", {"queue": text(queue)})
 
@@ -848,10 +843,6 @@ class WorkerCalls(Caller):
 
         Returns:
             list[JobProgress]: one for each queue, status and cause that has jobs.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(
             JobProgress,
@@ -894,10 +885,6 @@ class WorkerCalls(Caller):
 
         Returns:
             list[FailedAttempts]: the most frequent first. Only the first 100 have a stack.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return await self._rows(
             FailedAttempts,
@@ -937,8 +924,6 @@ class WorkerCalls(Caller):
             until the next job is due.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: an argument is out of range or an empty list.
         """
         return await self._row(

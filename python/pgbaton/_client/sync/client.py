@@ -70,7 +70,12 @@ class Client(
     With a DSN or a connection, threads may share a client and take turns, since one
     connection does one thing at a time; with a pool they work in parallel.
 
-    The first call raises IncompatibleServer when the database has a pgbaton older than 0.2.
+    The methods list only their own errors, and not these common ones.
+
+    Raises:
+        UnknownQueue: a call needs a queue that does not exist.
+        NotPermitted: the role is queue-restricted and may not make the call.
+        IncompatibleServer: at the first call, if the database has a pgbaton older than 0.2.
     """
 
     def __init__(

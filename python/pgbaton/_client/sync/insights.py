@@ -33,7 +33,6 @@ class InsightCalls(Caller):
             KeyInfo: without a holder or waiting jobs if the key has none.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
             psycopg.errors.InvalidParameterValue: the key is empty, or max_rows is out of range.
         """
@@ -55,7 +54,6 @@ class InsightCalls(Caller):
             list[KeyBacklog]: the largest backlog first.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
             psycopg.errors.InvalidParameterValue: max_rows is out of range.
         """
@@ -76,7 +74,6 @@ class InsightCalls(Caller):
             list[FailureCause]: the most frequent first. `act_on_jobs` takes a cause as a filter.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not operate the queue.
             psycopg.errors.InvalidParameterValue: max_jobs is out of range.
         """
@@ -94,7 +91,6 @@ class InsightCalls(Caller):
             list[RetryCause]: the most frequent first; large counts are estimates.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
         """
         return self._rows(RetryCause, "retry_causes", {}, queue=text(queue))
@@ -123,7 +119,6 @@ class InsightCalls(Caller):
             list[LiveStat]: sorted by name.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
         """
         return self._rows(LiveStat, "estimate_live_stats", {}, queue=text(queue))
@@ -150,7 +145,6 @@ class InsightCalls(Caller):
             list[QueueHistoryPoint]: oldest first, one for each step that has a sample.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
             psycopg.errors.InvalidParameterValue: period or step is out of range.
         """

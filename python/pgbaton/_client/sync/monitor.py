@@ -157,8 +157,6 @@ class MonitorCalls(OutcomeCalls):
             FoundJobs: the ids, and the cursor for the next call.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: an unknown key, or a value out of range.
         """
         return self._row(
@@ -207,9 +205,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             list[QueueStat]: sorted by name.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return self._rows(QueueStat, "queue_stats", {}, queue=text(queue))
 
@@ -225,10 +220,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             list[LiveStat]: sorted by name.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._rows(LiveStat, "live_stats", {}, queue=text(queue), most=integer(most))
 
@@ -248,8 +239,6 @@ class MonitorCalls(OutcomeCalls):
             list[JobTotal]: sorted by name.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: max_age is out of range.
         """
         return self._rows(JobTotal, "job_totals", {}, queue=text(queue), max_age=interval(max_age))
@@ -275,7 +264,6 @@ class MonitorCalls(OutcomeCalls):
             its queues.
 
         Raises:
-            UnknownQueue: there is no such queue.
             NotPermitted: the role may not monitor the queue.
         """
         return self._rows(WorkerInfo, "list_workers", {}, queue=text(queue))
@@ -288,10 +276,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             list[FifoStat]: sorted by queue, the largest backlog first.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._rows(FifoStat, "fifo_stats", {}, queue=text(queue))
 
@@ -311,9 +295,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             Json: the payload; None if there is none.
-
-        Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._value(unchanged, "kv_get", {"key": texts(key)})
 
@@ -327,7 +308,6 @@ class MonitorCalls(OutcomeCalls):
             list[KvEntry]: sorted by path.
 
         Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.NullValueNotAllowed: the prefix is None.
         """
         return self._rows(KvEntry, "kv_list", {"prefix": texts(prefix)})
@@ -340,10 +320,6 @@ class MonitorCalls(OutcomeCalls):
 
         Returns:
             bool: true if its policy is standard and its setting key_warning is not off.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._value(bool, "ignores_keys", {"queue": text(queue)})
 

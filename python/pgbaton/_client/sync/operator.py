@@ -100,9 +100,6 @@ class OperatorCalls(Caller):
 
         Returns:
             list[str]: the keys, sorted.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return self._values(str, "get_blocked_keys", {"queue": text(queue)})
 
@@ -117,9 +114,6 @@ class OperatorCalls(Caller):
 
         Returns:
             list[BlockedKey]: longest blocked first.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return self._rows(
             BlockedKey,
@@ -150,7 +144,6 @@ class OperatorCalls(Caller):
             FoundJobs: the ids, and the cursor for the next call.
 
         Raises:
-            UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: max_rows is out of range.
         """
         return self._row(
@@ -195,7 +188,6 @@ class OperatorCalls(Caller):
             list[BlockedJob]: longest blocked first.
 
         Raises:
-            UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: max_rows is out of range.
         """
         return self._rows(
@@ -211,7 +203,6 @@ class OperatorCalls(Caller):
             reason (str): for the audit log; default none.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it has no pending dependency, is running, or has finished.
         """
@@ -230,7 +221,6 @@ class OperatorCalls(Caller):
             extra_attempts (int): attempts to grant beyond its limit; default 1.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it has not failed.
             DuplicateJob: the policy of the queue does not allow it.
@@ -255,8 +245,6 @@ class OperatorCalls(Caller):
             int: the number of jobs affected.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             DuplicateJob: the policy of the queue does not allow one of them; none is retried.
             psycopg.errors.InvalidParameterValue: an unknown key, or a value out of range.
         """
@@ -295,8 +283,6 @@ class OperatorCalls(Caller):
             JobActions: the number of jobs affected, and the cursor for the next call.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: an unknown key or action, a value out of range, or
                 an argument that belongs to another action.
         """
@@ -321,7 +307,6 @@ class OperatorCalls(Caller):
             reason (str): for the audit log; default none.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it has not failed.
         """
@@ -345,7 +330,6 @@ class OperatorCalls(Caller):
             str: ok, or in_line when earlier jobs of its key, or its dependencies, must run first.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it is running, has failed or has finished.
             psycopg.errors.InvalidParameterValue: run_at is outside the years 1 to 9999.
@@ -372,7 +356,6 @@ class OperatorCalls(Caller):
             str: ok, or in_line when earlier jobs of its key must run first.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it is running, has failed or has finished.
             TooManyLanes: the queue may have no more combinations of priority, job_type and tags.
@@ -393,7 +376,6 @@ class OperatorCalls(Caller):
             job_id (int): the job's id.
 
         Raises:
-            UnknownQueue: there is no such queue.
             UnknownJob: there is no such job in the queue.
             InvalidState: it is running or has finished.
         """
@@ -427,7 +409,6 @@ class OperatorCalls(Caller):
             int: the number of jobs affected.
 
         Raises:
-            UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: the timeout is out of range.
         """
         return self._value(
@@ -445,10 +426,6 @@ class OperatorCalls(Caller):
 
         Returns:
             int: the number of jobs affected.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._value(int, "reset_running_jobs", {}, queue=text(queue))
 
@@ -464,9 +441,7 @@ class OperatorCalls(Caller):
             reason (str): for the audit log, not empty.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: jobs do not hold keys under the queue's policy.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: the reason is missing.
         """
         self._run(
@@ -511,8 +486,6 @@ class OperatorCalls(Caller):
             list[DeadJob]: each job and why it failed.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: a number is negative.
         """
         return self._rows(
@@ -536,7 +509,6 @@ class OperatorCalls(Caller):
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it has not failed.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._row(DeadJob, "get_dead_job", {"job_id": integer(job_id)})
 
@@ -555,7 +527,6 @@ class OperatorCalls(Caller):
             UnknownJob: there is no such job.
             InvalidState: it has not failed.
             DuplicateJob: the policy of the queue allows no further job of the key.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._value(int, "requeue_dead_job", {"job_id": integer(job_id)})
 
@@ -568,7 +539,6 @@ class OperatorCalls(Caller):
         Raises:
             UnknownJob: there is no such job.
             InvalidState: it has not failed.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         self._run("delete_dead_job", {"job_id": integer(job_id)})
 
@@ -581,10 +551,6 @@ class OperatorCalls(Caller):
 
         Returns:
             int: the number of jobs affected.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._value(int, "purge_dead_jobs", {}, queue=text(queue), force=boolean(force))
 
@@ -596,9 +562,6 @@ class OperatorCalls(Caller):
 
         Returns:
             bool: whether the entry existed.
-
-        Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._value(bool, "kv_delete", {"key": texts(key)})
 
@@ -763,7 +726,6 @@ class OperatorCalls(Caller):
             datetime | None: when it runs next; None while it is paused.
 
         Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: there is no such schedule.
         """
         answer: datetime | None = self._value(
@@ -781,7 +743,6 @@ class OperatorCalls(Caller):
             int: the id of the new job, or of the queued one if the policy allows no other.
 
         Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: there is no such schedule, or its queue no longer
                 accepts its job.
         """
@@ -795,9 +756,6 @@ class OperatorCalls(Caller):
 
         Returns:
             bool: whether it existed.
-
-        Raises:
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._value(bool, "drop_schedule", {"name": text(name)})
 
@@ -825,10 +783,6 @@ class OperatorCalls(Caller):
 
         Returns:
             list[PausedKeyInfo]: sorted by queue and key.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._rows(
             PausedKeyInfo,
@@ -857,10 +811,6 @@ class OperatorCalls(Caller):
 
         Returns:
             list[AuditEntry]: the latest first.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._rows(
             AuditEntry,

@@ -18,9 +18,6 @@ class TenantCalls(Caller):
             queue (str): the queue's name.
             enabled (bool): false turns it off, and removes the tenants' limits and pauses; default
                 true.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         self._run("set_tenant_mode", {"queue": text(queue)}, enabled=boolean(enabled))
 
@@ -32,9 +29,6 @@ class TenantCalls(Caller):
 
         Returns:
             TenantMode: also for a queue without tenants.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return self._row(TenantMode, "get_tenant_mode", {"queue": text(queue)})
 
@@ -56,7 +50,6 @@ class TenantCalls(Caller):
             rate_interval (timedelta): the length of that sliding window; default none.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: the queue has no tenants.
             psycopg.errors.InvalidParameterValue: the name or a limit is out of range.
         """
@@ -78,7 +71,6 @@ class TenantCalls(Caller):
             duration (timedelta): up to 31 days.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: the queue has no tenants.
             psycopg.errors.InvalidParameterValue: the name or the duration is out of range.
         """
@@ -95,7 +87,6 @@ class TenantCalls(Caller):
             tenant (str): its name.
 
         Raises:
-            UnknownQueue: there is no such queue.
             InvalidState: the queue has no tenants.
         """
         self._run("resume_tenant", {"queue": text(queue), "tenant": text(tenant)})
@@ -117,9 +108,6 @@ class TenantCalls(Caller):
 
         Returns:
             list[TenantInfo]: by name, in byte order.
-
-        Raises:
-            UnknownQueue: there is no such queue.
         """
         return self._rows(
             TenantInfo,

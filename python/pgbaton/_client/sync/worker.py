@@ -75,7 +75,6 @@ class WorkerCalls(Caller):
             if none are claimable.
 
         Raises:
-            UnknownQueue: there is no such queue.
             psycopg.errors.InvalidParameterValue: an argument is out of range or an empty list.
         """
         return self._rows(
@@ -717,10 +716,6 @@ class WorkerCalls(Caller):
 
         Returns:
             bool: if true, a worker must start each claimed job at most once.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._value(bool, "has_rate_limit", {"queue": text(queue)})
 
@@ -845,10 +840,6 @@ class WorkerCalls(Caller):
 
         Returns:
             list[JobProgress]: one for each queue, status and cause that has jobs.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._rows(
             JobProgress,
@@ -891,10 +882,6 @@ class WorkerCalls(Caller):
 
         Returns:
             list[FailedAttempts]: the most frequent first. Only the first 100 have a stack.
-
-        Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
         """
         return self._rows(
             FailedAttempts,
@@ -934,8 +921,6 @@ class WorkerCalls(Caller):
             until the next job is due.
 
         Raises:
-            UnknownQueue: there is no such queue.
-            NotPermitted: the role is queue-restricted and may not do this.
             psycopg.errors.InvalidParameterValue: an argument is out of range or an empty list.
         """
         return self._row(

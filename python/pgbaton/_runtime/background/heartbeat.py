@@ -7,7 +7,7 @@ import random
 
 import psycopg
 
-from pgbaton._connection.transient import passes
+from pgbaton._connection.transient import is_transient
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
 from pgbaton._runtime.jobs.run import Run
@@ -58,7 +58,7 @@ class Heartbeat:
         except (InvalidState, LeaseLost, UnknownJob):
             run.apply_verdict("lease_lost")
         except psycopg.Error as error:  # one handler's progress must not end the others
-            if passes(error):
+            if is_transient(error):
                 raise
             extra = {"pgbaton_event": "progress", "job_id": job.id, "queue": job.queue}
             log.error("the progress of job %s is dropped: %s", job.id, error, extra=extra)

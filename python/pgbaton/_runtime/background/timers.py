@@ -9,7 +9,7 @@ from functools import partial
 import psycopg
 
 from pgbaton._client.aio.client import AsyncClient
-from pgbaton._connection.transient import passes
+from pgbaton._connection.transient import is_transient
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
 from pgbaton._runtime.handlers.hooks import Timer
@@ -54,7 +54,7 @@ async def maintain(client: AsyncClient, once_a_minute: bool = True) -> float:
         if failed := (await client.run_maintenance(once_a_minute=once_a_minute)).get("failed"):
             log.error("run_maintenance failed in part: %s", failed, extra=extra)
     except psycopg.Error as error:
-        if passes(error):
+        if is_transient(error):
             raise
         log.error("run_maintenance failed: %s", error, extra=extra)
     return seconds_to_maintenance(time.time())

@@ -13,7 +13,7 @@ import psycopg
 
 from pgbaton._client.protocol import Subscription
 from pgbaton._connection.idle import LOCKED_POLL, POLL
-from pgbaton._connection.transient import passes
+from pgbaton._connection.transient import is_transient
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
 from pgbaton._runtime.background.renewer import Renewer
@@ -175,7 +175,7 @@ class Fetcher:
             if sent:
                 await self.reporter.send_alone(sent)
                 lifecycle.note_reported(context.wake)
-            elif not (isinstance(error, psycopg.Error) and passes(error)):
+            elif not (isinstance(error, psycopg.Error) and is_transient(error)):
                 await self.queues.note_error(queues, error)
             return None
         self.pace.note_claim(free, ahead, len(exchange.key_batches))

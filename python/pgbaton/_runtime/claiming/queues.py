@@ -13,7 +13,7 @@ import psycopg
 from pgbaton._runtime import timing
 from pgbaton._runtime.handlers.batch import jobs_per_slot
 from pgbaton._runtime.jobs.run import Handler
-from pgbaton._runtime.settings import Default
+from pgbaton._runtime.settings import DefaultInt
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.log import describe
 from pgbaton.errors import NotPermitted, QueueExists, UnknownQueue
@@ -58,7 +58,7 @@ class Queues:
         context = self._context
         for name in self.names:
             for handler in context.handlers.of_queue(name):
-                if (size := handler.max_size) is None or isinstance(size, Default):
+                if (size := handler.max_size) is None or isinstance(size, DefaultInt):
                     continue
                 bounds = await self._list_bounds(name, handler)
                 setting = min(bounds, key=bounds.__getitem__)

@@ -17,7 +17,7 @@ from pgbaton._runtime.handlers.batch import group_of, jobs_per_slot, list_size
 from pgbaton._runtime.handlers.invoke import outcome_without_call
 from pgbaton._runtime.jobs.run import Handler, Run
 from pgbaton._runtime.jobs.slots import Slot
-from pgbaton._runtime.settings import Default
+from pgbaton._runtime.settings import DefaultInt
 from pgbaton._runtime.shared.context import Context
 
 MAX_FOLLOWERS = 100_000
@@ -106,7 +106,7 @@ class ListBuilder:
             if size := self._lacks(own):
                 own.has_backlog = False  # until the claim adds to it
                 most = self._context.settings.batch_size
-                size = min(size, MAX_CLAIM if isinstance(most, Default) else most)
+                size = min(size, MAX_CLAIM if isinstance(most, DefaultInt) else most)
                 return TopUp(own.first.job.queue, own.first.handler, size)
         return None
 

@@ -15,13 +15,13 @@ from pgbaton._runtime.execution.handover import Handover
 from pgbaton._runtime.handlers.application import post
 from pgbaton._runtime.handlers.batch import Batch
 from pgbaton._runtime.handlers.invoke import (
-    awaited,
     outcome_without_call,
     run_async,
+    run_async_untraced,
     run_sync,
     run_within,
 )
-from pgbaton._runtime.handlers.tracing import consuming
+from pgbaton._runtime.handlers.tracing import consumer_span
 from pgbaton._runtime.jobs.registry import REGISTRY
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.jobs.slots import Slot
@@ -129,7 +129,7 @@ class HandlerPool:
             self._app.forget(task)
             return
         run.interrupt = partial(post, self._app.loop, task.cancel)
-        call = run_async if is_used() else awaited
+        call = run_async if is_used() else run_async_untraced
         began = time.monotonic()
         try:
             if run.is_snoozed:
@@ -157,7 +157,7 @@ class HandlerPool:
                 if run.is_snoozed:
                     outcome: Outcome = Unstarted()
                 else:
-                    with consuming(run) as note:
+                    with consumer_span(run) as note:
                         note(outcome := self._call(run))
             except BaseException as error:
                 outcome = of_error(error)

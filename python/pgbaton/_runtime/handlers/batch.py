@@ -22,7 +22,7 @@ from pgbaton._runtime.outcomes import (
     of_error,
     of_result,
 )
-from pgbaton._runtime.settings import Default
+from pgbaton._runtime.settings import DefaultInt
 
 
 @dataclass(frozen=True)
@@ -165,6 +165,6 @@ def list_size(run: Run) -> int:
 
 def jobs_per_slot(handler: Handler, capacity: int) -> int:
     """How many jobs of a list use one unit of capacity. The default holds two full lists."""
-    if isinstance(capacity, Default) and not isinstance(handler.max_size, Default):
+    if isinstance(capacity, DefaultInt) and not isinstance(handler.max_size, DefaultInt):
         return ceil(2 * (handler.max_size or 1) / capacity)
     return 1

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack, ExitStack
 
 from pgbaton._runtime.handlers.hooks import Around, enter, enter_async
-from pgbaton._runtime.handlers.tracing import consuming
+from pgbaton._runtime.handlers.tracing import consumer_span
 from pgbaton._runtime.jobs.run import CURRENT, Run
 from pgbaton._runtime.outcomes import (
     Completed,
@@ -24,10 +24,10 @@ from pgbaton.models import UnreadableJson
 
 def run_sync(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLoop) -> Outcome:
     """Runs a handler in a fresh context, so its context variables do not leak to the next job."""
-    return contextvars.copy_context().run(called, run, around, loop)
+    return contextvars.copy_context().run(_call_sync, run, around, loop)
 
 
-def called(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLoop) -> Outcome:
+def _call_sync(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLoop) -> Outcome:
     CURRENT.set(run.job)
     result = None  # stays None if a hook suppresses the handler's exception
     try:
@@ -52,10 +52,10 @@ def run_within(
     run_it: Callable[[], Outcome],
 ) -> Outcome:
     """Runs a process handler inside the hooks, which see the exception that it raised."""
-    return contextvars.copy_context().run(called_within, run, around, loop, run_it)
+    return contextvars.copy_context().run(_call_within, run, around, loop, run_it)
 
 
-def called_within(
+def _call_within(
     run: Run,
     around: Sequence[Around],
     loop: asyncio.AbstractEventLoop,
@@ -78,13 +78,13 @@ def called_within(
 
 async def run_async(run: Run, around: Sequence[Around]) -> Outcome:
     """Raises only a tracer's errors, and a cancellation that precedes the handler's start."""
-    with consuming(run) as note:
-        outcome = await awaited(run, around)
+    with consumer_span(run) as note:
+        outcome = await run_async_untraced(run, around)
         note(outcome)
         return outcome
 
 
-async def awaited(run: Run, around: Sequence[Around]) -> Outcome:
+async def run_async_untraced(run: Run, around: Sequence[Around]) -> Outcome:
     CURRENT.set(run.job)
     result = None
     try:

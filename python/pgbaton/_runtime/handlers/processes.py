@@ -55,10 +55,10 @@ class Child:
         try:
             self._pipe.send((run.handler, FIELDS(run.job), run.worker_id, outgoing(None)))
             while True:
-                what, said = self._pipe.recv()
+                what, values = self._pipe.recv()
                 if what == "outcome":
-                    return unpacked(*said)
-                run.note_progress(said)
+                    return unpacked(*values)
+                run.note_progress(values)
         except (EOFError, OSError):
             self._process.join()
             if run.cancel_reason is not None:
@@ -216,10 +216,10 @@ class ReportingRun(Run):
         self._pipe = pipe
         self._turn = Lock()
 
-    def note_progress(self, said: dict[str, Any]) -> None:
+    def note_progress(self, values: dict[str, Any]) -> None:
         with self._turn:
             if self.is_running:
-                self._pipe.send(("progress", said))
+                self._pipe.send(("progress", values))
 
     def end(self, outcome: Outcome) -> None:
         flush_output()

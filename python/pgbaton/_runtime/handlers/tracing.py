@@ -20,7 +20,7 @@ Note = Callable[[Outcome], None]
 UNTRACED: AbstractContextManager[Note] = nullcontext(lambda outcome: None)
 
 
-def consuming(run: Run) -> AbstractContextManager[Note]:
+def consumer_span(run: Run) -> AbstractContextManager[Note]:
     """A consumer span, child of the span that enqueued the job. Yields an outcome callback."""
     return _span_of(run) if is_used() else UNTRACED
 

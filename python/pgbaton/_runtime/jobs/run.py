@@ -91,12 +91,14 @@ class RunningJob(ClaimedJob):
             raise ValueError(f"progress is {progress}: pass 0 to 100")
         if events_count is not None and not 0 <= events_count <= MAX_EVENTS:
             raise ValueError(f"events_count is {events_count}: pass 0 to {MAX_EVENTS}")
-        said = {
+        values = {
             "progress": progress,
             "current_stage": current_stage,
             "events_count": events_count,
         }
-        self._run.note_progress({name: value for name, value in said.items() if value is not None})
+        self._run.note_progress(
+            {name: value for name, value in values.items() if value is not None}
+        )
 
 
 running_job = job_maker(RunningJob)
@@ -149,7 +151,7 @@ class FinishedRun:
     worker_id: str
     cancel_reason: None = None
 
-    def note_progress(self, said: dict[str, Any]) -> None:
+    def note_progress(self, values: dict[str, Any]) -> None:
         pass
 
 
@@ -204,8 +206,8 @@ class Run:
         """Whether another job's `Snooze` has paused its tenant or queue, so it must not start."""
         return self.pauses is not None and self.pauses.cover(self.job) and not self.cancel_reason
 
-    def note_progress(self, said: dict[str, Any]) -> None:
-        self.progress = {**self.progress, **said}
+    def note_progress(self, values: dict[str, Any]) -> None:
+        self.progress = {**self.progress, **values}
 
     def conclude(self, outcome: Outcome) -> Outcome:
         """Ends the run; returns what to report."""

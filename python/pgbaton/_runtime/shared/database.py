@@ -24,7 +24,7 @@ from pgbaton._connection.policy import (
     checked,
     retry_delays,
 )
-from pgbaton._connection.transient import MAX_CONFLICTS, is_conflict, passes
+from pgbaton._connection.transient import MAX_CONFLICTS, is_conflict, is_transient
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
 from pgbaton._runtime.alarm import Alarm
@@ -89,18 +89,18 @@ class Database(OwnConnection):
         max_delay: float = MAX_RETRY_DELAY,
     ) -> T:
         """Repeats a call after transient errors; once `until` is set, they are raised."""
-        delays, ties = retry_delays(max_delay), 0
+        delays, conflicts = retry_delays(max_delay), 0
         while True:
             try:
                 result = await call()
             except psycopg.DatabaseError as error:
                 if (task := asyncio.current_task()) and task.cancelling():
                     raise asyncio.CancelledError from error  # psycopg failed to cancel the query
-                if not passes(error) or (until is not None and until.is_set()):
+                if not is_transient(error) or (until is not None and until.is_set()):
                     raise
-                if is_conflict(error) and ties < MAX_CONFLICTS:
-                    ties += 1
-                    await asyncio.sleep(0.01 * ties * random.random())  # noqa: S311
+                if is_conflict(error) and conflicts < MAX_CONFLICTS:
+                    conflicts += 1
+                    await asyncio.sleep(0.01 * conflicts * random.random())  # noqa: S311
                     continue
                 self._note_outage(error)
                 if await wait_for_event(until or asyncio.Event(), next(delays)):

@@ -12,7 +12,7 @@ import psycopg
 from pyspark.errors import PythonException
 
 from pgbaton._connection.idle import LOCKED_POLL
-from pgbaton._connection.transient import passes
+from pgbaton._connection.transient import is_transient
 from pgbaton._util.text import printable_lines
 from pgbaton.spark._errors import advice_for
 from pgbaton.spark._remaining import UNFINISHED, count
@@ -113,7 +113,7 @@ class Dispatcher:
             else:
                 rows, jobs = database.progress(quick=True), 0
         except psycopg.Error as error:
-            if not passes(error):
+            if not is_transient(error):
                 raise
             return 0  # the heartbeat logs an outage
         return jobs if count(rows, *UNFINISHED) else None

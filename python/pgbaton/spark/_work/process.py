@@ -17,7 +17,7 @@ from pyspark.sql.types import DataType
 
 from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.outcomes import Rules, check_rules
-from pgbaton._serde.arguments import argument, check_duration, integer, there, wrong_type
+from pgbaton._serde.arguments import argument, check_duration, integer, required, wrong_type
 from pgbaton.models import FailedAttempts
 from pgbaton.spark._errors import plain_errors
 from pgbaton.spark._progress import progress
@@ -204,13 +204,13 @@ def _check_arguments(
     if not dsns or not queues:
         raise ValueError(f"{'queues' if dsns else 'dsn'} is an empty list: pass at least one")
     with argument("tasks"):
-        integer(there(tasks, "an integer", "an int"))
+        integer(required(tasks, "an integer", "an int"))
     if tasks < 1:
         raise ValueError(f"tasks is {tasks}: pass at least 1")
     with argument("timeout"):
         check_duration(timeout)
     with argument("horizon"):
-        check_duration(there(horizon, "a duration", "a timedelta"))
+        check_duration(required(horizon, "a duration", "a timedelta"))
     with argument("stream"):
         if stream is not None and not hasattr(type(stream), "isActive"):
             raise wrong_type(stream, "a StreamingQuery", "what writeStream.start() returns")

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 import psycopg
 
-from pgbaton._connection.transient import passes
+from pgbaton._connection.transient import is_transient
 from pgbaton._util.text import sentence
 from pgbaton.client import Client
 from pgbaton.spark._collector import spare_imports
@@ -96,7 +96,7 @@ class Supervisor:
             if self._kill_at == inf and time.monotonic() >= self._next_check:
                 self._check()
         except psycopg.Error as error:
-            if not passes(error):
+            if not is_transient(error):
                 raise
             if not self._worker_id:
                 self._note_error(f"a task cannot reach the database: {sentence(error)}")

@@ -688,7 +688,7 @@ def test_chart_history_covers_an_hour() -> None:
     assert points[-1] == (7998, 7998)
     assert 7998 - 3600 <= points[0][0] <= 7998 - 3600 + 12
     assert len(points) <= 3600 / 8 + 2
-    assert list(_watch.moving(series)) == ["q"]
+    assert list(_watch.changing_series(series)) == ["q"]
 
 
 def test_chart_history_continues_when_the_clock_is_set_back() -> None:
