@@ -1,4 +1,4 @@
-"""Schedules and performs the lease renewals of a claim loop."""
+"""When leases are renewed, for every kind of consumer; and the renewals of a `ClaimLoop`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,16 @@ from math import inf
 
 from pgbaton.models import ClaimedJob, Verdict, elapsed
 
+RENEW_AFTER = 1 / 3
+"""The share of a lease that passes before it is renewed, which leaves time for a second try."""
+STILL_HELD = frozenset({"ok", "paused", "cancel_requested"})
+"""The verdicts of a renewal after which the caller still holds the job."""
 MIN_PRUNE_SIZE = 10
+
+
+def renewal_delay(lease_seconds: float, longest: float = inf) -> float:
+    """Seconds from the grant of a lease to its renewal."""
+    return min(lease_seconds * RENEW_AFTER, longest)
 
 
 class Leases:
@@ -63,7 +72,7 @@ class Leases:
 
     def _note(self, jobs: Sequence[ClaimedJob], began: float) -> None:
         shortest = min(elapsed(job.claimed_at, job.lease_until) for job in jobs)
-        due = began + min(shortest.total_seconds() / 3, self._longest)
+        due = began + renewal_delay(shortest.total_seconds(), self._longest)
         self._due_of[jobs[0].lease_token] = due
 
     def _forget_all_but(self, claims: dict[int, list[ClaimedJob]]) -> None:

@@ -231,7 +231,7 @@ def watch_heartbeats(monkeypatch: pytest.MonkeyPatch) -> Heartbeats:
 def test_a_large_claim_is_split_across_lease_tokens(
     spark: SparkSession, dsn: str, conn: Conn, jobs: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(_claim, "MOST_OF_A_CLAIM", 30)
+    monkeypatch.setattr(_claim, "MAX_CLAIM", 30)
     monkeypatch.setattr(_claim, "STATEMENT_JOBS", 7)
     with claim(spark, dsn, "mail", 70, partitions=4) as held:
         rows = held.jobs.collect()

@@ -45,7 +45,7 @@ def client(dsn: str) -> Iterator[Client]:
 @pytest.fixture
 def early_renewals(monkeypatch):
     """Long leases, which no pause outlasts, are renewed several times a second."""
-    monkeypatch.setattr("pgbaton._runtime.background.renewer.RENEW_AFTER", 0.001)
+    monkeypatch.setattr("pgbaton._client.leases.RENEW_AFTER", 0.001)
 
 
 def make_queues(client: Client) -> None:

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from pgbaton._runtime.alarm import Alarm
+from pgbaton._util.alarm import Alarm
 
 
 @pytest.mark.parametrize(

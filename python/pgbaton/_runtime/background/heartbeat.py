@@ -26,9 +26,8 @@ class Heartbeat:
     async def serve(self) -> None:
         while True:
             if not self._context.slots.occupied:
-                await wait_for_event(
-                    self.claimed, timing.IDLE_HEARTBEAT * random.uniform(0.7, 0.95)
-                )  # noqa: S311
+                jitter = random.uniform(0.7, 0.95)  # noqa: S311
+                await wait_for_event(self.claimed, timing.IDLE_HEARTBEAT * jitter)
             await asyncio.sleep(timing.BUSY_HEARTBEAT)
             self.claimed.clear()
             await self._context.database.retrying(self.send)

@@ -12,18 +12,16 @@ from math import inf
 
 import psycopg
 
+from pgbaton._client.leases import renewal_delay
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
-from pgbaton._runtime.alarm import Alarm
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.jobs.slots import Slot
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.database import Database
 from pgbaton._runtime.shared.log import describe
+from pgbaton._util.alarm import Alarm
 from pgbaton.models import elapsed
-
-RENEW_AFTER = 1 / 3
-"""The share of a lease that passes before it is renewed."""
 
 
 @dataclass(eq=False, slots=True)
@@ -66,7 +64,7 @@ class Renewer:
             leases[until].slots += own
         for lease in leases.values():
             self._leases.add(lease)
-            if self._loop.time() < lease.since + lease.seconds * RENEW_AFTER:
+            if self._loop.time() < lease.since + renewal_delay(lease.seconds):
                 self._schedule(lease)
             else:
                 lease.since = self._loop.time()  # nothing runs yet
@@ -84,10 +82,9 @@ class Renewer:
             self._prune_at = 2 * len(self._leases)
 
     def _schedule(self, lease: Lease) -> None:
-        delay = lease.seconds * RENEW_AFTER
-        if any(len(slot.runs) > 1 for slot in lease.slots):
-            delay = min(delay, timing.KEY_BATCH_RENEWAL)
-        lease.renew_at = lease.since + delay
+        has_key_batch = any(len(slot.runs) > 1 for slot in lease.slots)
+        longest = timing.KEY_BATCH_RENEWAL if has_key_batch else inf
+        lease.renew_at = lease.since + renewal_delay(lease.seconds, longest)
         self._alarm.set_no_later_than(lease.renew_at)
 
     def _renew_due(self) -> None:
@@ -157,4 +154,4 @@ class Renewer:
 
 
 def _held(slot: Slot) -> list[Run]:
-    return [*slot.runs] if slot.is_broken else [*slot.unreported, *slot.runs]
+    return [*slot.unreported, *slot.runs]

@@ -301,7 +301,7 @@ class Executor:
             if run.handler.max_size is not None:
                 self.lists.note_call(run.handler, at - (slot.started_at or at))
                 if is_unexplained(outcome):
-                    self.lists.note_failure(run)
+                    self.lists.followers.note_failure(run)
             elif isinstance(outcome, Unstarted):
                 self._context.lifecycle.note_unstarted(len(slot.runs))
             # Noted again, for a claim that was sent since the handler ended.

@@ -13,15 +13,13 @@ from dataclasses import dataclass, field
 from math import ceil
 
 from pgbaton._client.protocol import MAX_CLAIM
-from pgbaton._runtime.handlers.batch import group_of, jobs_per_slot, list_size
+from pgbaton._runtime.handlers.batch import jobs_per_slot
 from pgbaton._runtime.handlers.invoke import outcome_without_call
+from pgbaton._runtime.handlers.isolation import Followers, group_of, list_size
 from pgbaton._runtime.jobs.run import Handler, Run
 from pgbaton._runtime.jobs.slots import Slot
 from pgbaton._runtime.settings import DefaultInt
 from pgbaton._runtime.shared.context import Context
-
-MAX_FOLLOWERS = 100_000
-"""How many jobs `note_failure` remembers."""
 
 
 @dataclass(frozen=True)
@@ -63,8 +61,7 @@ class ListBuilder:
         self._open: dict[object, OpenList] = {}
         self._full: list[OpenList] = []
         self._calls: dict[int, Calls] = {}
-        self._failures: dict[int, int] = {}
-        """By job id: how often it followed a job of its key in a list that failed."""
+        self.followers = Followers()
 
     def __bool__(self) -> bool:
         return bool(self._open or self._full)
@@ -93,7 +90,7 @@ class ListBuilder:
     def runs_of(self, slot: Slot, most: int) -> list[Run]:
         """The jobs at the front of a slot that may be in one list."""
         runs = [slot.runs[0]]
-        if runs[0].handler.key_batches and self._failures.get(runs[0].job.id, 0) < 2:
+        if runs[0].handler.key_batches and self.followers.may_lead(runs[0]):
             while len(runs) < most and (run := runs[-1].next) is not None:
                 if run.handler is not runs[0].handler or outcome_without_call(run) is not None:
                     break
@@ -145,16 +142,6 @@ class ListBuilder:
 
     def note_call(self, handler: Handler, seconds: float) -> None:
         self._calls_of(handler).last_seconds = seconds
-
-    def note_failure(self, run: Run) -> None:
-        """A key's later jobs share a list only after the job in front of them has succeeded. If
-        that list fails too, the culprit may be among them, so they are not listed together again.
-        """
-        if len(self._failures) > MAX_FOLLOWERS:
-            self._failures.clear()
-        while run.rest_started and run.next is not None:
-            run = run.next
-            self._failures[run.job.id] = self._failures.get(run.job.id, 0) + 1
 
     def _calls_of(self, handler: Handler) -> Calls:
         return self._calls.setdefault(id(handler), Calls())

@@ -10,7 +10,7 @@ from math import ceil
 from typing import Any
 
 from pgbaton._runtime.handlers.coding import Coding
-from pgbaton._runtime.handlers.isolation import is_unexplained, may_share_retry, trial_for
+from pgbaton._runtime.handlers.isolation import is_unexplained, trial_for
 from pgbaton._runtime.jobs.run import FIELDS, Handler, Run, RunningJob
 from pgbaton._runtime.outcomes import (
     Completed,
@@ -43,7 +43,7 @@ class Batch:
         first = runs[0]
         assert isinstance(first.handler.function, BatchFunction)
         self.trial = trial_for(runs)
-        """Runs alone if the call fails without naming a cause; see `culprits`."""
+        """Runs alone if the call fails without naming a cause; see `isolation`."""
         self._left_out = self.trial.job.id if self.trial and not first.may_start_twice else None
         """Under a rate limit, the job of the trial is not in the call."""
         self._runs = runs
@@ -144,23 +144,6 @@ def _is_retried(outcome: Outcome) -> bool:
     return isinstance(outcome, Released) or (
         isinstance(outcome, Failed) and not outcome.is_permanent
     )
-
-
-def group_of(run: Run) -> object:
-    """Equal for jobs that may share a list. Retries stay apart from other attempts."""
-    return id(run.handler), run.job.attempt, run.cohort, list_size(run)
-
-
-def list_size(run: Run) -> int:
-    """The most jobs in a list with this one.
-
-    A last retry runs alone, so a job that makes its list raise cannot make the others fail
-    permanently. A cohort is at most a tenth of a list.
-    """
-    size = run.handler.max_size or 1
-    if not may_share_retry(run):
-        return size if run.job.attempt == 1 else 1
-    return size if run.cohort is None else ceil(size / 10)
 
 
 def jobs_per_slot(handler: Handler, capacity: int) -> int:

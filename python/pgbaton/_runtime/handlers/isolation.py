@@ -2,8 +2,8 @@
 
 When a list fails again, the handler is called once more with one of its jobs: the trial. If that
 succeeds, the receiver works and the list holds a culprit, so the server divides the others into
-cohorts. If it fails too, the list stays whole. Nothing is remembered between attempts, so it does
-not matter which worker gets the next one. Under a rate limit no job may start twice, so the job of
+cohorts. If it fails too, the list stays whole. The server remembers the cohorts, so it does not
+matter which worker gets the next attempt. Under a rate limit no job may start twice, so the job of
 the trial is left out of the list's call.
 """
 
@@ -12,10 +12,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from copy import deepcopy
 from dataclasses import replace
+from math import ceil
 
 from pgbaton._runtime.jobs.run import FIELDS, Run, RunningJob
 from pgbaton._runtime.outcomes import Failed, Outcome
 
+MAX_FOLLOWERS = 100_000
+"""How many jobs `Followers` remembers."""
 GOLDEN_RATIO = 0.618
 """Its multiples spread the trials of successive attempts evenly over a list."""
 
@@ -42,3 +45,43 @@ def trial_for(runs: Sequence[Run]) -> Run | None:
 def is_unexplained(outcome: Outcome) -> bool:
     """Whether it is a failure that one job of a list may have caused."""
     return isinstance(outcome, Failed) and not (outcome.is_requested or outcome.is_permanent)
+
+
+def group_of(run: Run) -> object:
+    """Equal for jobs that may share a list. Retries stay apart from other attempts."""
+    return id(run.handler), run.job.attempt, run.cohort, list_size(run)
+
+
+def list_size(run: Run) -> int:
+    """The most jobs in a list with this one.
+
+    A last retry runs alone, so a job that makes its list raise cannot make the others fail
+    permanently. A cohort is at most a tenth of a list.
+    """
+    size = run.handler.max_size or 1
+    if not may_share_retry(run):
+        return size if run.job.attempt == 1 else 1
+    return size if run.cohort is None else ceil(size / 10)
+
+
+class Followers:
+    """Suspects that the server cannot know: the later jobs of a key in a list that failed.
+
+    They share a list again only after the job in front of them has succeeded. If that list fails
+    too, the culprit may be among them, so they are not listed together a third time.
+    """
+
+    def __init__(self) -> None:
+        self._failed_lists: dict[int, int] = {}
+
+    def note_failure(self, run: Run) -> None:
+        """Counts the failed list for each job that followed this one in it."""
+        if len(self._failed_lists) > MAX_FOLLOWERS:
+            self._failed_lists.clear()
+        while run.rest_started and run.next is not None:
+            run = run.next
+            self._failed_lists[run.job.id] = self._failed_lists.get(run.job.id, 0) + 1
+
+    def may_lead(self, run: Run) -> bool:
+        """Whether later jobs of its key may join it in a list."""
+        return self._failed_lists.get(run.job.id, 0) < 2

@@ -10,6 +10,7 @@ from datetime import timedelta
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
+from pgbaton._client.leases import STILL_HELD
 from pgbaton._runtime.jobs.pauses import ClaimPauses
 from pgbaton._runtime.outcomes import (
     NO_RESULT,
@@ -253,7 +254,7 @@ class Run:
         self.is_paused = verdict == "paused"
         if verdict == "cancel_requested":
             self.cancel("cancelled")
-        elif verdict not in ("ok", "paused") and self.is_running:
+        elif verdict not in STILL_HELD and self.is_running:
             self.lose()
 
     def lose(self) -> None:

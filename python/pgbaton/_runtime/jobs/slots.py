@@ -28,8 +28,6 @@ class Slot:
     is_overdue: bool = False
     """Its handler exceeded its timeout, so the lease is left to expire."""
     is_expired: bool = False
-    is_broken: bool = False
-    """A job did not complete, so the rest of the key batch is back in the queue."""
     blocks_since: float | None = None
     """When another claim of its identity was first turned away."""
     start_by: float = 0.0

@@ -15,6 +15,7 @@ from pgbaton._runtime.reporting.failures import FailureHooks
 from pgbaton._runtime.reporting.translation import count_of, failure_instead, report_of
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.log import log
+from pgbaton._util.bisection import Bisection
 from pgbaton.models import Exchange, JobReport, JobState, ReportedJob
 
 REFUSALS = (psycopg.Error, TypeError, ValueError)
@@ -41,7 +42,7 @@ class Reporter:
     def take(self) -> list[Pending]:
         taken, self.pending = self.pending, []
         self.is_urgent = False
-        return [one for one in taken if not one[0].is_broken]
+        return _still_unreported(taken)
 
     def reports(self, sent: Sequence[Pending]) -> list[JobReport]:
         keep_stacks = self._context.settings.keep_stacks
@@ -90,7 +91,18 @@ class Reporter:
 
     async def send_alone(self, sent: Sequence[Pending]) -> None:
         """Without a claim. Outcomes that the database refuses are found by bisection."""
-        sent = [one for one in sent if not one[0].is_broken]
+        parts = Bisection(sent)
+        for part in filter(None, map(_still_unreported, parts)):
+            try:
+                exchange, is_repeated = await self._send(part)
+            except REFUSALS as error:
+                if not parts.split(part):
+                    await self._replace(part[0], error)
+            else:
+                await self.settle(part, exchange, is_repeated)
+
+    async def _send(self, sent: Sequence[Pending]) -> tuple[Exchange, bool]:
+        """The answer, and whether the call had to be repeated."""
         calls = 0
 
         async def call() -> Exchange:
@@ -98,18 +110,8 @@ class Reporter:
             calls += 1
             return await self._database.client.report_and_claim(self.reports(sent))
 
-        if not sent:
-            return
-        try:
-            exchange = await self._database.retrying(call)
-        except REFUSALS as error:
-            if len(sent) == 1:
-                await self._replace(sent[0], error)
-            else:
-                await self.send_alone(sent[: len(sent) // 2])
-                await self.send_alone(sent[len(sent) // 2 :])
-        else:
-            await self.settle(sent, exchange, calls > 1)
+        exchange = await self._database.retrying(call)
+        return exchange, calls > 1
 
     async def _replace(self, refused: Pending, error: Exception) -> None:
         slot, run, outcome = refused
@@ -119,7 +121,7 @@ class Reporter:
         failure = failure_instead(outcome, error, self._context.settings.retry_unstorable)
         if failure is not None:
             await self.send_alone([(slot, run, failure)])
-        slot.is_broken = True
+        slot.unreported.clear()  # the rest of its key batch is back in the queue
 
     async def _was_stored(
         self, run: Run, outcome: Outcome, answer: ReportedJob, is_repeated: bool
@@ -145,3 +147,8 @@ class Reporter:
             self._context.log.job(
                 logging.DEBUG, "ended", run.job, f"ended: {type(outcome).__name__}"
             )
+
+
+def _still_unreported(pending: list[Pending]) -> list[Pending]:
+    """Leaves out the outcomes that follow a refused one in their key batch."""
+    return [(slot, run, outcome) for slot, run, outcome in pending if run in slot.unreported]

@@ -27,9 +27,9 @@ from pgbaton._connection.policy import (
 from pgbaton._connection.transient import MAX_CONFLICTS, is_conflict, is_transient
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
-from pgbaton._runtime.alarm import Alarm
 from pgbaton._runtime.settings import Settings
 from pgbaton._runtime.shared.log import EventLog
+from pgbaton._util.alarm import Alarm
 
 T = TypeVar("T")
 

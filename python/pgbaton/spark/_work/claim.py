@@ -28,7 +28,9 @@ from pyspark.sql.types import (
     StructType,
 )
 
+from pgbaton._client.leases import STILL_HELD, renewal_delay
 from pgbaton._client.protocol import MAX_CLAIM
+from pgbaton._util.bisection import Bisection
 from pgbaton.spark._compat import VariantType
 from pgbaton.spark._dsn import HAS_PROGRESS, Target
 from pgbaton.spark._errors import (
@@ -237,7 +239,7 @@ class Claim:
             partial(read_buckets, target, buckets, schema), schema
         )
         if period is not None:
-            seconds = period.total_seconds() / 3
+            seconds = renewal_delay(period.total_seconds())
             name = f"pgbaton claim {worker_id}"
             threading.Thread(
                 target=self._heartbeat, args=(seconds,), name=name, daemon=True
@@ -486,7 +488,7 @@ class Claim:
             for job_id, verdict in verdicts.items():
                 if verdict == "cancel_requested":
                     self._cancelled.add(job_id)
-                elif verdict not in ("ok", "paused"):
+                elif verdict not in STILL_HELD:
                     self._open.discard(job_id)
 
 
@@ -507,23 +509,35 @@ def _store(
     outcomes: dict[int, Outcome],
     retryable: bool,
 ) -> list[tuple[int, str]]:
-    """The verdicts. Halves a refused statement until it finds the results at fault."""
+    """The verdicts. A result that the database refuses is replaced by a failure."""
+    verdicts, parts = [], Bisection(ids)
+    for part in parts:
+        try:
+            verdicts += _send(connection, token, part, outcomes, retryable)
+        except psycopg.Error as error:
+            has_results = any(outcomes[job_id].kind == "completed" for job_id in part)
+            if not (has_results and (error.sqlstate or "").startswith(UNSTORABLE)):
+                raise
+            if not parts.split(part):
+                outcomes[part[0]] = _failed(f"the result cannot be stored: {_message(error)}")
+                verdicts += _send(connection, token, part, outcomes, retryable=True)
+    return verdicts
+
+
+def _send(
+    connection: psycopg.Connection[Any],
+    token: int,
+    ids: list[int],
+    outcomes: dict[int, Outcome],
+    retryable: bool,
+) -> list[tuple[int, str]]:
+    """One statement, in a savepoint."""
     kinds, values = zip(*(outcomes[job_id] for job_id in ids), strict=True)
     given = {"ids": ids, "token": token, "outcomes": list(kinds), "retryable": retryable}
     # A list of nulls alone would be a text, which depends on array_nulls.
     given["values"] = list(values) if any(value is not None for value in values) else None
-    try:
-        with connection.transaction():
-            return connection.execute(REPORT, given).fetchall()
-    except psycopg.Error as error:
-        if not (error.sqlstate or "").startswith(UNSTORABLE) or "completed" not in kinds:
-            raise
-        reason = _message(error)
-    if len(ids) == 1:
-        outcomes[ids[0]] = _failed(f"the result cannot be stored: {reason}")
-        return _store(connection, token, ids, outcomes, retryable=True)
-    halves = ids[: len(ids) // 2], ids[len(ids) // 2 :]
-    return [row for half in halves for row in _store(connection, token, half, outcomes, retryable)]
+    with connection.transaction():
+        return connection.execute(REPORT, given).fetchall()
 
 
 def _failed(message: str) -> Outcome:
