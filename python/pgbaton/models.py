@@ -280,6 +280,8 @@ class Exchange:
     """Those of `completed_ids` that were not stored, by id and lease token."""
     full_leases: dict[str, timedelta] = field(default_factory=dict)
     """If jobs were granted ahead: the length of the claim's lease, by queue."""
+    wait_reason: str | None = None
+    """`busy` if a job may become claimable at any moment, else `idle`; None without a wait."""
 
 
 @dataclass(frozen=True, slots=True)

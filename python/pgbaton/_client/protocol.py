@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import cached_property, lru_cache
 from typing import Any, TypeAlias
 
+from pgbaton._connection.idle import LOCKED_POLL
 from pgbaton._serde.arguments import (
     Json,
     check_boolean,
@@ -140,7 +142,7 @@ def exchange(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> Exchang
     kind, is_reserved, is_exclusive = at["kind"], at["is_reserved"], at["is_exclusive"]
     key_batches: list[list[ClaimedJob]] = []
     reported, jobs, exclusive, wait = [], [], [], None
-    errors, refused, full_leases = {}, {}, {}
+    errors, refused, full_leases, reason = {}, {}, {}, None
     for row in rows:
         match row[kind]:
             case "claimed":
@@ -154,7 +156,8 @@ def exchange(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> Exchang
             case "reported":
                 reported.append(read_report(row))
             case "next":
-                wait = row[at["wait"]]
+                if wait := row[at["wait"]]:
+                    reason = _wait_reason(wait, row[at["headers"]])
             case "refused":
                 refused[row[at["id"]], row[at["lease_token"]]] = read_report(row)
             case "lease":
@@ -162,8 +165,24 @@ def exchange(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> Exchang
             case "skipped":
                 errors[row[at["queue"]]] = class_of(row[at["verdict"]])(row[at["error"]])
     return Exchange(
-        reported, jobs, key_batches, frozenset(exclusive), wait, errors, refused, full_leases
+        reported,
+        jobs,
+        key_batches,
+        frozenset(exclusive),
+        wait,
+        errors,
+        refused,
+        full_leases,
+        reason,
     )
+
+
+def _wait_reason(wait: timedelta, headers: dict[str, str] | str | None) -> str | None:
+    if headers is None:  # a database that is not upgraded yet says it only by this wait
+        return "busy" if wait.total_seconds() == LOCKED_POLL else "idle"
+    # The gateway's client leaves JSON as text.
+    values: dict[str, str] = json.loads(headers) if isinstance(headers, str) else headers
+    return values.get("wait_reason")
 
 
 @lru_cache

@@ -49,7 +49,7 @@ class Consumer:
     def health(self) -> Health:
         context = self.context
         is_live = context.slots.is_live
-        is_claiming = self._fetching is not None and context.lifecycle.allowance(1) > 0
+        is_claiming = self._fetching is not None and context.lifecycle.may_claim
         return Health(is_live, is_live and is_claiming and context.database.is_responsive)
 
     async def connect(self) -> None:

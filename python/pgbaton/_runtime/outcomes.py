@@ -1,4 +1,8 @@
-"""The outcomes of a handler run, and how results and exceptions map to them."""
+"""The outcomes of a handler run, and how results and exceptions map to them.
+
+Stored errors and traces name these exceptions by module, and Django imports them by that name, so
+this module must not move.
+"""
 
 from __future__ import annotations
 

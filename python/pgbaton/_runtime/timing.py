@@ -7,6 +7,10 @@ Those that it shares with streams are in `_client/leases.py` and `_connection/id
 
 REPORT_LINGER = 0.003
 """An outcome waits this long for those of other running handlers, to save a call."""
+BACK_OFF = 0.002
+"""Doubled with each empty claim in a row, so that a worker does not spin on locked jobs."""
+DUE_SOON = 0.05
+"""A burst stays for a job that is due within this time, such as an immediate retry."""
 BURST_TIMEOUT = 5.0
 """A burst ends after waiting this long for locked work: its transaction may stay open for hours."""
 QUEUE_SUSPENSION = 5.0

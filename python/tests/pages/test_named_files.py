@@ -15,6 +15,7 @@ PAGES = [
     *sorted(ROOT.glob("*.md")),
     *sorted((ROOT / "docs").glob("*.md")),
     *(ROOT / folder / "README.md" for folder in ("functions", "migrations", "pgtap")),
+    ROOT / "python" / "pgbaton" / "_runtime" / "README.md",
     *sorted((ROOT / "python" / "tests").glob("*.md")),
 ]
 # The changelog may name files of earlier releases.

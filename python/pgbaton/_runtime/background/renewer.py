@@ -145,9 +145,7 @@ class Renewer:
 
     def _expire(self, slot: Slot) -> None:
         if slot.runs:
-            slot.is_expired = True
-            for run in reversed(slot.runs):
-                run.cancel("expired")
+            slot.expire()
             message = "has an expired lease: interrupted"
             self._context.log.job(logging.WARNING, "lease expired", slot.runs[0].job, message)
             self._on_lost(slot)

@@ -12,12 +12,23 @@ from functools import partial
 import psycopg
 
 from pgbaton._client.protocol import Subscription
-from pgbaton._connection.idle import LOCKED_POLL, POLL
+from pgbaton._connection.idle import POLL
 from pgbaton._connection.transient import is_transient
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
 from pgbaton._runtime.background.renewer import Renewer
 from pgbaton._runtime.claiming.advice import BusyKeyAdvice, CapacityAdvice, KeyAdvice, TenantAdvice
+from pgbaton._runtime.claiming.decisions import (
+    Action,
+    AfterClaim,
+    Situation,
+    Step,
+    WhileFull,
+    after_claim,
+    back_off_seconds,
+    next_step,
+    while_full,
+)
 from pgbaton._runtime.claiming.queues import Queues
 from pgbaton._runtime.claiming.subscriptions import Subscriptions
 from pgbaton._runtime.claiming.waiter import Waiter
@@ -30,13 +41,10 @@ from pgbaton._runtime.reporting.reporter import REFUSALS, Pending, Reporter
 from pgbaton._runtime.shared.context import Context
 from pgbaton.models import Exchange
 
-BRIEF = 0.05
-"""The server's wait when claimable jobs are locked. For due jobs and keys it is LOCKED_POLL."""
-
 
 @dataclass(eq=False)
 class Fetcher:
-    """The same loop for listening workers, polling workers and bursts."""
+    """The same loop for listening workers, polling workers and bursts. It acts on `decisions`."""
 
     context: Context
     queues: Queues
@@ -48,7 +56,8 @@ class Fetcher:
     pace: Pace
     on_claim: Callable[[], None]
     _empty_claims: int = 0
-    _waited: float = 0.0
+    _expected_for: float = 0.0
+    """Adds up the server's waits, not elapsed time, so a slow call cannot end a burst."""
 
     def __post_init__(self) -> None:
         self._pauses = ClaimPauses()
@@ -59,61 +68,123 @@ class Fetcher:
 
     async def serve(self) -> None:
         """Returns when the worker is stopping and all outcomes are reported."""
-        context, lifecycle, wake = self.context, self.context.lifecycle, self.context.wake
         while True:
-            if context.slots.free < 0 and self.pace.is_enabled and await self._holds_enough():
-                continue
+            if self.pace.is_enabled and self.context.slots.free < 0:
+                await self._wait_while_full()
             await self._linger()
-            wake.clear()
-            self.executor.start_lists()
-            sent, self._pauses = self.reporter.take(), context.pauses.watch()
-            lifecycle.check_memory()
-            suspect = self.queues.to_retry()
-            queues = suspect or self.queues.healthy
-            wanted = self.subscriptions.of_queues(queues) or context.handlers.subscriptions(suspect)
-            queues = queues if wanted else []
-            free = max(0, min(context.slots.free, context.settings.batch_size)) if queues else 0
-            ahead = self._ahead() if queues and not suspect else 0
-            if sent and suspect:  # a claim along with outcomes would not raise its error
-                await self._exchange(sent, [], [], 0)
-                sent = []
-            if not suspect and (top_up := self.executor.lists.top_up()):
-                wanted = self.subscriptions.of_handler(top_up.queue, top_up.handler)
-                await self._exchange(sent, [top_up.queue], wanted, top_up.size)
-            elif sent or lifecycle.allowance(free) > 0 or (ahead and self.pace.is_flowing):
-                exchange = await self._exchange(sent, queues, wanted, free, ahead)
-                if exchange is not None and exchange.wait is not None and free:
-                    await self._pause(exchange.wait.total_seconds(), bool(exchange.jobs))
-            elif wake.is_set():
-                continue
-            elif context.slots.is_idle and lifecycle.stopping.is_set():
+            if await self._take_step() is Action.FINISH:
                 return
-            elif queues and not context.slots.is_idle:
+
+    async def _take_step(self) -> Action:
+        context, lifecycle, wake = self.context, self.context.lifecycle, self.context.wake
+        wake.clear()  # nothing is awaited from here to the decision, so no wake-up is lost
+        self.executor.start_lists()
+        sent, self._pauses = self.reporter.take(), context.pauses.watch()
+        lifecycle.check_memory()
+        probed = self.queues.to_retry()
+        queues = probed or self.queues.healthy
+        wanted = self.subscriptions.of_queues(queues) or context.handlers.subscriptions(probed)
+        queues = queues if wanted else []
+        top_up = None if probed else self.executor.lists.top_up()
+        situation = Situation(
+            outcomes=len(sent),
+            free=context.slots.free,
+            batch_size=context.settings.batch_size,
+            may_claim=lifecycle.may_claim,
+            has_queues=bool(queues),
+            is_probing=bool(probed),
+            list_lacks=top_up.size if top_up else 0,
+            ahead=self._ahead(),
+            is_flowing=self.pace.is_flowing,
+            is_woken=wake.is_set(),
+            is_idle=context.slots.is_idle,
+            is_stopping=lifecycle.stopping.is_set(),
+            ends_when_idle=self._ends_when_idle(),
+        )
+        step = next_step(situation)
+        match step.action:
+            case Action.EXCHANGE:
+                await self._claim(sent, queues, wanted, step)
+            case Action.REPORT_THEN_PROBE:
+                await self._exchange(sent, [], [], 0)
+                if step.claim and lifecycle.may_claim:
+                    await self._claim([], queues, wanted, step)
+            case Action.FILL_LIST:
+                assert top_up is not None
+                wanted = self.subscriptions.of_handler(top_up.queue, top_up.handler)
+                await self._exchange(sent, [top_up.queue], wanted, step.claim)
+            case Action.AWAIT_HANDLER:
                 await wake.wait()
-            elif not await self._rest():
+            case Action.AWAIT_QUEUE:
                 await wait_for_event(wake, POLL)
+            case Action.REST:
+                await lifecycle.drained(wake)
+        return step.action
 
     def _ahead(self) -> int:
         free = self.context.slots.free
         wanted = self.pace.wanted(free)
         return wanted and self.context.lifecycle.allowance_ahead(max(0, free), wanted)
 
-    async def _holds_enough(self) -> bool:
-        """While jobs wait, outcomes are collected until more jobs are wanted."""
-        context, pool = self.context, self.executor.pool
-        pool.collect()
-        if not context.lifecycle.may_start_ahead:
-            self.executor.release_waiting()
-        if self.reporter.is_urgent:
-            return False
-        if context.slots.free >= 0 or (self.pace.is_flowing and self._ahead()):
-            return False
-        pool.announce_at = self.pace.window // 2 if self.pace.is_flowing else 0
-        context.wake.clear()
-        await context.wake.wait()
-        return True
+    def _ends_when_idle(self) -> bool:
+        """A burst does not end while a blocked event loop keeps it from claiming."""
+        is_burst = self.context.settings.burst and not self.executor.handover.is_blocked
+        return is_burst or self.context.lifecycle.at_bound.is_set()
+
+    # Waiting
+
+    async def _wait_while_full(self) -> None:
+        context, pace, pool = self.context, self.pace, self.executor.pool
+        while context.slots.free < 0:
+            pool.collect()
+            decision = while_full(
+                free=context.slots.free,
+                waiting=len(context.slots.waiting),
+                may_start=context.lifecycle.may_start_ahead,
+                is_urgent=self.reporter.is_urgent,
+                wants_more=pace.is_flowing and self._ahead() > 0,
+            )
+            match decision:
+                case WhileFull.PROCEED:
+                    return
+                case WhileFull.COLLECT:
+                    pool.announce_at = pace.window // 2 if pace.is_flowing else 0
+                    context.wake.clear()
+                    await context.wake.wait()
+                case WhileFull.GIVE_BACK:
+                    self.executor.give_back_waiting()
+
+    async def _wait_after_claim(self, exchange: Exchange, seconds: float) -> None:
+        slots, wake = self.context.slots, self.context.wake
+        self._empty_claims = 0 if exchange.jobs or seconds else self._empty_claims + 1
+        decision = after_claim(
+            wait=seconds,
+            is_busy=exchange.wait_reason == "busy",
+            empty_claims=self._empty_claims,
+            expected_for=self._expected_for,
+            may_sleep=not wake.is_set() and slots.free > 0,
+        )
+        match decision:
+            case AfterClaim.GO_ON:
+                return
+            case AfterClaim.BACK_OFF:
+                await wait_for_event(wake, back_off_seconds(self._empty_claims))
+            case AfterClaim.EXPECT_WORK:
+                if slots.is_idle:
+                    self._expected_for += max(seconds, timing.DUE_SOON)
+                await self._sleep(seconds)
+            case AfterClaim.DRAINED if slots.is_idle and self._ends_when_idle():
+                await self.context.lifecycle.drained(wake)
+            case AfterClaim.DRAINED:
+                await self._sleep(seconds)
+
+    async def _sleep(self, advised: float) -> None:
+        """Listening costs a call, which is saved if a handler ends at once."""
+        if self.context.slots.is_idle or not await self._is_woken_within(timing.REPORT_LINGER):
+            await self.waiter.wait(advised)
 
     async def _linger(self) -> None:
+        """Gives running handlers a moment to add their outcomes to those that are pending."""
         context, pending = self.context, self.reporter.pending
         if self.pace.is_flowing:
             return
@@ -137,6 +208,15 @@ class Fetcher:
         timer.cancel()
         return wake.is_set()
 
+    # Calling the server
+
+    async def _claim(
+        self, sent: list[Pending], queues: list[str], wanted: Sequence[Subscription], step: Step
+    ) -> None:
+        exchange = await self._exchange(sent, queues, wanted, step.claim, step.ahead)
+        if step.claim and exchange is not None and exchange.wait is not None:
+            await self._wait_after_claim(exchange, exchange.wait.total_seconds())
+
     async def _exchange(
         self,
         sent: list[Pending],
@@ -153,6 +233,7 @@ class Fetcher:
         async def call() -> Exchange:
             nonlocal free, ahead
             sent_at.append(time.monotonic())
+            # For each try: a stop or another consumer may have used up the allowance meanwhile.
             free, key_batch_size = lifecycle.allowance_of_keys(free)
             ahead = lifecycle.allowance_ahead(free, ahead)
             return await context.database.client.report_and_claim(
@@ -195,7 +276,7 @@ class Fetcher:
         if exchange.jobs:
             self.context.slots.arriving += len(exchange.key_batches)
             self.context.lifecycle.note_claimed(len(exchange.jobs))
-            self._waited = 0.0
+            self._expected_for = 0.0
             self.waiter.found()
             self.on_claim()
             self._key_advice.note_claim(exchange)
@@ -231,32 +312,3 @@ class Fetcher:
                     unlimited.add(queue)
         for run in runs:
             run.cohort, run.may_start_twice = cohorts.get(run.job.id), run.job.queue in unlimited
-
-    async def _pause(self, seconds: float, has_jobs: bool) -> None:
-        slots, wake = self.context.slots, self.context.wake
-        self._empty_claims = 0 if has_jobs or seconds else self._empty_claims + 1
-        if self._empty_claims > 1:  # other transactions hold the work for a moment
-            await wait_for_event(wake, min(0.002 * 2 ** min(self._empty_claims, 10), LOCKED_POLL))
-        if not seconds or wake.is_set() or slots.free <= 0:
-            return
-        if not self._expects_work(seconds) and await self._rest():
-            return
-        if slots.is_idle or not await self._is_woken_within(timing.REPORT_LINGER):
-            await self.waiter.wait(seconds)
-
-    def _expects_work(self, seconds: float) -> bool:
-        """Adds up the server's waits, not elapsed time, so a slow call cannot end a burst."""
-        if (seconds > BRIEF and seconds != LOCKED_POLL) or self._waited >= timing.BURST_TIMEOUT:
-            return False
-        if self.context.slots.is_idle:
-            self._waited += max(seconds, BRIEF)
-        return True
-
-    async def _rest(self) -> bool:
-        """With nothing left to do, a burst or a retiring worker waits for its other fetchers."""
-        context = self.context
-        has_drained = context.settings.burst and not self.executor.handover.is_blocked
-        if not context.slots.is_idle or not (has_drained or context.lifecycle.at_bound.is_set()):
-            return False
-        await context.lifecycle.drained(context.wake)
-        return True

@@ -28,7 +28,7 @@ from pgbaton.models import Exchange
 
 
 class Executor:
-    """Lives in the control thread; the runner does what happens in the others."""
+    """Lives in the control thread; the pool does what happens in the others."""
 
     def __init__(self, context: Context, reporter: Reporter, pace: Pace) -> None:
         self._context = context
@@ -41,9 +41,11 @@ class Executor:
         self._loop = asyncio.get_running_loop()
         self._on_trial: dict[Slot, list[Ended]] = {}
         """The outcomes of failed lists, by the slot of the trial that they wait for."""
-        self.handover = Handover(context, self._take_back)
+        self.handover = Handover(context, self._give_back_blocked)
         self.pool = HandlerPool(context, self.handover, self._on_ended, self._start_trial)
         self.lists = ListBuilder(context)
+
+    # Starting jobs
 
     def can_start(self, handler: Handler) -> bool:
         """Whether jobs should be claimed for the handler now."""
@@ -80,45 +82,8 @@ class Executor:
         if len(slots) > free:
             self._add_waiting(slots[free:])
             if self._pace.is_cooling or not self._context.lifecycle.may_start_ahead:
-                self.release_waiting()  # they must not overtake jobs released during the call
+                self.give_back_waiting()  # they must not overtake jobs released during the call
             self._start_waiting()
-
-    def start_lists(self) -> None:
-        """Starts the lists that are due. Not during a claim, whose slots they might take."""
-        if self.lists:
-            for slots in self.lists.take_due():
-                self._start_list(slots)
-
-    def release_waiting(self) -> None:
-        """Releases the jobs that were claimed ahead."""
-        with suppress(IndexError):
-            while slot := self._slots.waiting.popleft():
-                if slot.runs:
-                    self._return_unstarted(slot)
-
-    def interrupt(self) -> None:
-        self.release_waiting()
-        for run in self._slots.runs():
-            run.cancel("shutdown")
-
-    def abandon(self) -> None:
-        """Releases the jobs whose handlers could not be interrupted."""
-        self.pool.collect()
-        for slot in list(self._on_trial):
-            self._end_trial(slot, False)
-        for slot in list(self._slots.occupied):
-            if not slot.is_given_up:
-                run = slot.runs[0]
-                message = "is released while its handler is still running"
-                self._log.job(logging.WARNING, "abandoned", run.job, message)
-                self._reporter.add(slot, run, Released())
-            slot.lose()
-            self._slots.vacate(slot)
-        self._context.wake.set()
-
-    def expect_end(self, slot: Slot) -> None:
-        """Starts the grace period after an attempt is over. A handler that outlasts it is hung."""
-        self._loop.call_later(timing.HUNG_AFTER, self._check_hung, slot)
 
     def _start(self, slots: Iterable[Slot], has_backlog: bool = True) -> None:
         """Starts the first job of each slot, or adds it to a list."""
@@ -128,7 +93,7 @@ class Executor:
                 continue
             run = slot.runs[0]
             if run.is_reserved and self._ends_key_batch(slot, now):
-                self._return_unstarted(slot)
+                self._give_back(slot)
             elif run.handler.max_size is not None:
                 listed.append(slot)
             elif self._may_start(slot):
@@ -139,94 +104,106 @@ class Executor:
         self.pool.start(starting)
         if listed:
             for slot in self.lists.add(listed, has_backlog):
-                self._return_unstarted(slot)
+                self._give_back(slot)
 
     def _ends_key_batch(self, slot: Slot, now: float) -> bool:
         """After its slice it makes room for other jobs, unless the worker claims no more."""
         lifecycle = self._context.lifecycle
-        return lifecycle.is_over_memory or (now > slot.start_by and lifecycle.allowance(1) > 0)
-
-    def _start_list(self, slots: list[Slot]) -> None:
-        size, now = slots[0].runs[0].handler.max_size or 1, time.monotonic()
-        starting: dict[Run, Slot] = {}
-        slots = [slot for slot in slots if self._may_start(slot)]
-        for later, slot in zip(reversed(range(len(slots))), slots, strict=True):
-            runs = self.lists.runs_of(slot, size - len(starting) - later)
-            for run in runs:
-                run.rest_started = run is not runs[-1]
-                starting[run] = slot
-            slot.started_at = now
-            self._note_start(slot, runs[0])
-        if starting:
-            self._slots.share(slots[0], False)  # the one that counted may have been refused
-            self.pool.start_list(starting)
-
-    def _start_trial(self, ended: list[Ended], trial: Run) -> None:
-        """Runs one job of a failed list again, alone. The others are reported along with it."""
-        own = next(slot for slot, run, *_ in ended if run.job.id == trial.job.id)
-        if self._stopping.is_set() or any(not slot.runs or slot.is_given_up for slot, *_ in ended):
-            self._on_ended(ended)
-            return
-        for slot, run, *_ in ended:
-            slot.is_overdue = False
-            self._slots.hung.discard(slot)
-            if run.timer is not None:
-                run.timer.cancel()
-        self._on_trial[own] = [one for one in ended if one[0] is not own]
-        own.runs[0] = trial
-        self._start_list([own])
-
-    def _end_trial(self, own: Slot, has_succeeded: bool) -> None:
-        for slot, run, outcome, *_ in self._on_trial.pop(own):
-            if slot.runs:
-                run.is_suspect = has_succeeded
-                self._settle(slot, run, outcome)
+        return lifecycle.is_over_memory or (now > slot.start_by and lifecycle.may_claim)
 
     def _may_start(self, slot: Slot) -> bool:
         """Whether the slot's first job may start. If not, that job is settled."""
         run = slot.runs[0]
         if run.is_snoozed:
-            self._return_unstarted(slot)
+            self._give_back(slot)
             return False
         if (outcome := self._refusal(slot, run)) is not None:
-            run.is_running = False
+            run.state = "ended"
             self._settle(slot, run, outcome)
         return outcome is None
 
-    def _return_unstarted(self, slot: Slot) -> None:
-        self._context.lifecycle.note_unstarted(len(slot.runs))
-        slot.runs[0].is_running = False
-        self._settle(slot, slot.runs[0], Unstarted())
+    def _refusal(self, slot: Slot, run: Run) -> Outcome | None:
+        """The outcome of a job that must not start. With None, its key is now registered."""
+        if self._stopping.is_set() or slot.is_overdue:
+            run.cancel("shutdown")
+        outcome = outcome_without_call(run)
+        if isinstance(outcome, Released):
+            return Unstarted(is_counted=True)
+        if outcome is None and not REGISTRY.enter(slot):
+            message = (
+                "is deferred for a second: a handler that lost its lease is still running its key"
+            )
+            self._log.job(logging.WARNING, "key is busy", run.job, message)
+            return Released(timedelta(seconds=timing.BUSY_KEY_DELAY))
+        return outcome
 
-    def _return_snoozed(self) -> None:
-        """Returns the jobs that were claimed ahead for a tenant or queue that is now paused."""
-        for slot in self._slots.waiting.copy():
-            if slot.runs and slot.runs[0].is_snoozed:
-                try:
-                    self._slots.waiting.remove(slot)
-                except ValueError:  # a thread has taken it, and will find the pause itself
-                    continue
-                self._return_unstarted(slot)
+    def _note_start(self, slot: Slot, run: Run) -> None:
+        if run.job.attempt > 1:
+            self._log.retry(run.job)
+        if run.handler.timeout is not None:
+            seconds = run.handler.timeout.total_seconds()
+            run.timer = self._loop.call_later(seconds, self._time_out, slot, run)
 
-    def _take_back(self, slots: Sequence[Slot]) -> None:
-        """Returns jobs that the event loop has not started, and those that wait behind them."""
-        self.pool.collect()  # in a key batch, the jobs in front of them
-        for slot in dict.fromkeys(slots):
-            if slot.runs:
-                if (timer := slot.runs[0].timer) is not None:
-                    timer.cancel()
-                for run in slot.runs:
-                    run.rest_started = False
-                self._return_unstarted(slot)
-        self._note_overdue()
+    # Ending jobs
+
+    def _on_ended(self, ended: list[Ended]) -> None:
+        """Settles what the pool has collected, and starts the jobs that were behind it."""
+        continuing, has_paused = [], False
+        self._pace.note_ended(len(ended), ended[-1].at)
+        for one in ended:
+            slot, run, outcome = one.slot, one.run, one.outcome
+            if run.timer is not None:
+                run.timer.cancel()
+            if not slot.runs:  # abandoned
+                continue
+            if run.handler.max_size is not None:
+                self.lists.note_call(run.handler, one.at - (slot.started_at or one.at))
+                if is_unexplained(outcome):
+                    self.lists.followers.note_failure(run)
+            elif isinstance(outcome, Unstarted):
+                self._context.lifecycle.note_unstarted(len(slot.runs))
+            # Noted again, for a claim that was sent since the handler ended.
+            has_paused |= self._context.pauses.note(run.job, outcome)
+            self._settle(slot, run, outcome, one.next_has_started)
+            if one.next_has_started:
+                self._note_start(slot, slot.runs[0])
+            elif slot.runs:
+                continuing.append(slot)
+        if has_paused:
+            self._reporter.is_urgent = True
+            self._give_back_snoozed()
+        if continuing:
+            self._start(continuing)
+        if self._slots.waiting:
+            self._start_waiting()
+
+    def _settle(
+        self, slot: Slot, run: Run, outcome: Outcome, next_has_started: bool = False
+    ) -> None:
+        """Passes the outcome to the reporter, and frees the slot unless its key batch goes on."""
+        slot.runs.popleft()
+        if run.cancel_reason is None:
+            self._finished = self._finished or FinishedRun(run.lifespan_state, run.worker_id)
+            set_run(run.job, self._finished)
+        if run.is_lost:
+            self._log.job(
+                logging.WARNING, "dropped", run.job, "lost its lease: its outcome is dropped"
+            )
+        else:
+            self._reporter.add(slot, run, outcome)
+        if not next_has_started and not (slot.runs and isinstance(outcome, Completed)):
+            REGISTRY.leave(slot)
+            self._slots.vacate(slot)
+            if self._on_trial and slot in self._on_trial:
+                self._end_trial(slot, isinstance(outcome, Completed))
+        self._context.wake.set()
+
+    # Jobs that were claimed ahead
 
     def _add_waiting(self, slots: list[Slot]) -> None:
-        start_by, waiting, lined_up, timed = (
-            time.monotonic() + timing.AHEAD_HOLD,
-            self._slots.waiting,
-            [],
-            [],
-        )
+        """Lines up jobs that were claimed ahead; in front, if their priority is higher."""
+        start_by = time.monotonic() + timing.AHEAD_HOLD
+        waiting, lined_up, timed = self._slots.waiting, [], []
         for slot in slots:
             # After a stop they are returned as unstarted, along with the others that wait.
             if slot.runs and (self._stopping.is_set() or self._may_start(slot)):
@@ -252,12 +229,13 @@ class Executor:
                 if slot.runs:
                     starting.append(slot)
             elif slots.waiting:
-                self._note_overdue()
+                self._give_back_late()
         self.pool.start(starting)
 
     def _check_started(self, start_by: float, timed: list[Slot]) -> None:
+        """At `start_by`: gives back what still waits, and sets the timeouts of what has started."""
         if any(slot.start_by <= start_by for slot in self._slots.waiting.copy()):
-            self._note_overdue()
+            self._give_back_late()
         for slot in timed:
             if slot.runs and (timeout := (run := slot.runs[0]).handler.timeout) is not None:
                 at = (slot.started_at or slot.start_by) + timeout.total_seconds()
@@ -265,88 +243,110 @@ class Executor:
         if self._slots.waiting:
             self.pool.collect()
 
-    def _note_overdue(self) -> None:
-        self.release_waiting()
-        self._pace.note_overdue()
+    # Giving jobs back unstarted
 
-    def _refusal(self, slot: Slot, run: Run) -> Outcome | None:
-        if self._stopping.is_set() or slot.is_overdue:
-            run.cancel("shutdown")
-        outcome = outcome_without_call(run)
-        if isinstance(outcome, Released):
-            return Unstarted(is_counted=True)
-        if outcome is None and not REGISTRY.enter(slot):
-            message = (
-                "is deferred for a second: a handler that lost its lease is still running its key"
-            )
-            self._log.job(logging.WARNING, "key is busy", run.job, message)
-            return Released(timedelta(seconds=timing.BUSY_KEY_DELAY))
-        return outcome
+    def give_back_waiting(self) -> None:
+        """Gives back the jobs that were claimed ahead."""
+        with suppress(IndexError):
+            while slot := self._slots.waiting.popleft():
+                if slot.runs:
+                    self._give_back(slot)
 
-    def _note_start(self, slot: Slot, run: Run) -> None:
-        if run.job.attempt > 1:
-            self._log.retry(run.job)
-        if run.handler.timeout is not None:
-            seconds = run.handler.timeout.total_seconds()
-            run.timer = self._loop.call_later(seconds, self._time_out, slot, run)
+    def _give_back_late(self) -> None:
+        self.give_back_waiting()
+        self._pace.cool_down()
 
-    def _on_ended(self, ended: list[Ended]) -> None:
-        waiting, has_paused = [], False
-        self._pace.note_ended(len(ended), ended[-1][-1])
-        for slot, run, outcome, goes_on, at in ended:
-            if run.timer is not None:
-                run.timer.cancel()
-            if not slot.runs:  # abandoned
-                continue
-            if run.handler.max_size is not None:
-                self.lists.note_call(run.handler, at - (slot.started_at or at))
-                if is_unexplained(outcome):
-                    self.lists.followers.note_failure(run)
-            elif isinstance(outcome, Unstarted):
-                self._context.lifecycle.note_unstarted(len(slot.runs))
-            # Noted again, for a claim that was sent since the handler ended.
-            has_paused |= self._context.pauses.note(run.job, outcome)
-            self._settle(slot, run, outcome, goes_on)
-            if goes_on:
-                self._note_start(slot, slot.runs[0])
-            elif slot.runs:
-                waiting.append(slot)
-        if has_paused:
-            self._reporter.is_urgent = True
-            self._return_snoozed()
-        if waiting:
-            self._start(waiting)
-        if self._slots.waiting:
-            self._start_waiting()
+    def _give_back_snoozed(self) -> None:
+        """Returns the jobs that were claimed ahead for a tenant or queue that is now paused."""
+        for slot in self._slots.waiting.copy():
+            if slot.runs and slot.runs[0].is_snoozed:
+                try:
+                    self._slots.waiting.remove(slot)
+                except ValueError:  # a thread has taken it, and will find the pause itself
+                    continue
+                self._give_back(slot)
 
-    def _settle(self, slot: Slot, run: Run, outcome: Outcome, goes_on: bool = False) -> None:
-        slot.runs.popleft()
-        if run.cancel_reason is None:
-            self._finished = self._finished or FinishedRun(run.state, run.worker_id)
-            set_run(run.job, self._finished)
-        if run.is_lost:
-            self._log.job(
-                logging.WARNING, "dropped", run.job, "lost its lease: its outcome is dropped"
-            )
-        else:
-            self._reporter.add(slot, run, outcome)
-        if not goes_on and not (slot.runs and isinstance(outcome, Completed)):
-            REGISTRY.leave(slot)
-            self._slots.vacate(slot)
-            if self._on_trial and slot in self._on_trial:
-                self._end_trial(slot, isinstance(outcome, Completed))
-        self._context.wake.set()
+    def _give_back_blocked(self, slots: Sequence[Slot]) -> None:
+        """Returns jobs that the event loop has not started, and those that wait behind them."""
+        self.pool.collect()  # in a key batch, the jobs in front of them
+        for slot in dict.fromkeys(slots):
+            if slot.runs:
+                if (timer := slot.runs[0].timer) is not None:
+                    timer.cancel()
+                for run in slot.runs:
+                    run.rest_started = False
+                self._give_back(slot)
+        self._give_back_late()
+
+    def _give_back(self, slot: Slot) -> None:
+        self._context.lifecycle.note_unstarted(len(slot.runs))
+        slot.runs[0].state = "ended"
+        self._settle(slot, slot.runs[0], Unstarted())
+
+    # Lists of batch handlers
+
+    def start_lists(self) -> None:
+        """Starts the lists that are due. Not during a claim, whose slots they might take."""
+        if self.lists:
+            for slots in self.lists.take_due():
+                self._start_list(slots)
+
+    def _start_list(self, slots: list[Slot]) -> None:
+        size, now = slots[0].runs[0].handler.max_size or 1, time.monotonic()
+        starting: dict[Run, Slot] = {}
+        slots = [slot for slot in slots if self._may_start(slot)]
+        for later, slot in zip(reversed(range(len(slots))), slots, strict=True):
+            runs = self.lists.runs_of(slot, size - len(starting) - later)
+            for run in runs:
+                run.rest_started = run is not runs[-1]
+                starting[run] = slot
+            slot.started_at = now
+            self._note_start(slot, runs[0])
+        if starting:
+            self._slots.share(slots[0], False)  # the one that counted may have been refused
+            self.pool.start_list(starting)
+
+    def _start_trial(self, ended: list[Ended], trial: Run) -> None:
+        """Runs one job of a failed list again, alone. The others are reported along with it."""
+        own = next(one.slot for one in ended if one.run.job.id == trial.job.id)
+        if self._stopping.is_set() or any(
+            not one.slot.runs or one.slot.is_given_up for one in ended
+        ):
+            self._on_ended(ended)
+            return
+        for one in ended:
+            one.slot.lease = "held"  # the trial has a timeout of its own
+            self._slots.hung.discard(one.slot)
+            if one.run.timer is not None:
+                one.run.timer.cancel()
+        self._on_trial[own] = [one for one in ended if one.slot is not own]
+        own.runs[0] = trial
+        self._start_list([own])
+
+    def _end_trial(self, own: Slot, has_succeeded: bool) -> None:
+        for one in self._on_trial.pop(own):
+            if one.slot.runs:
+                one.run.is_suspect = has_succeeded
+                self._settle(one.slot, one.run, one.outcome)
+
+    # Timeouts and hung handlers
 
     def _time_out(self, slot: Slot, run: Run) -> None:
-        if run.is_running and not self.handover.withdraw(slot):
+        if run.state != "ended" and not self.handover.withdraw(slot):
             message = f"exceeded its timeout of {run.handler.timeout}: interrupted"
             self._log.job(logging.WARNING, "timeout", run.job, message)
-            slot.is_overdue = True
+            slot.time_out()
             run.cancel("timeout")
             self.expect_end(slot)
 
+    def expect_end(self, slot: Slot) -> None:
+        """Starts the grace period after an attempt is over. A handler that outlasts it is hung."""
+        self._loop.call_later(timing.HUNG_AFTER, self._check_hung, slot)
+
     def _check_hung(self, slot: Slot) -> None:
-        if not slot.runs or slot.started_at is None or not (slot.is_overdue or slot.is_given_up):
+        if not slot.runs or slot.runs[0].state in ("claimed", "held_back"):
+            return
+        if not (slot.is_overdue or slot.is_given_up):
             return
         if slot not in self._slots.hung:
             self._slots.hung.add(slot)
@@ -356,4 +356,26 @@ class Executor:
             if slot in self._on_trial:
                 self._end_trial(slot, False)
             self._start_waiting()
+        self._context.wake.set()
+
+    # Shutdown
+
+    def interrupt(self) -> None:
+        self.give_back_waiting()
+        for run in self._slots.runs():
+            run.cancel("shutdown")
+
+    def abandon(self) -> None:
+        """Releases the jobs whose handlers could not be interrupted."""
+        self.pool.collect()
+        for slot in list(self._on_trial):
+            self._end_trial(slot, False)
+        for slot in list(self._slots.occupied):
+            if not slot.is_given_up:
+                run = slot.runs[0]
+                message = "is released while its handler is still running"
+                self._log.job(logging.WARNING, "abandoned", run.job, message)
+                self._reporter.add(slot, run, Released())
+            slot.lose()
+            self._slots.vacate(slot)
         self._context.wake.set()

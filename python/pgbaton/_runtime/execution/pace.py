@@ -77,7 +77,7 @@ class Pace:
             self._jobs *= timing.PACE_MEMORY / self._seconds
             self._seconds = timing.PACE_MEMORY
 
-    def note_overdue(self) -> None:
+    def cool_down(self) -> None:
         self._jobs = self._seconds = self._seen = self._step = 0
         self._resume_at = time.monotonic() + timing.AHEAD_COOL_DOWN
         self.is_flowing = False

@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -32,9 +33,20 @@ if TYPE_CHECKING:
     from pgbaton._runtime.handlers.processes import Processes
 
 End = Callable[[Run, Outcome], "Call | None"]
+"""Takes an outcome where its handler ran, and returns what to run there next."""
 Call = tuple[Run, End]
-Ended = tuple[Slot, Run, Outcome, bool, float]
-"""Also holds whether the next job of the key batch has started, and the time."""
+
+
+@dataclass(slots=True)
+class Ended:
+    """An outcome on its way to the control thread."""
+
+    slot: Slot
+    run: Run
+    outcome: Outcome
+    next_has_started: bool
+    """The following job of its key batch did not wait for the control thread."""
+    at: float
 
 
 class HandlerPool:
@@ -70,11 +82,14 @@ class HandlerPool:
         self._will_announce = False
         self._is_announced = self._is_lingering = False
 
+    # In the control thread
+
     def start(self, slots: Iterable[Slot]) -> None:
         """Calls the handler of each slot's first job."""
         in_loop = []
         for slot in slots:
             run = slot.runs[0]
+            run.state = "started"
             call: Call = run, partial(self._end, slot)
             if run.handler.kind == "async":
                 self._handover.offer(run, (slot,))
@@ -88,6 +103,8 @@ class HandlerPool:
     def start_list(self, slots: dict[Run, Slot]) -> None:
         """Calls a batch handler."""
         batch = Batch(list(slots))
+        for run in slots:
+            run.state = "started"
         self._hand_over((batch.call, partial(self._end_list, batch, slots)), [*slots.values()])
 
     def prepare(self, run: Run) -> None:
@@ -95,18 +112,6 @@ class HandlerPool:
             from pgbaton._runtime.handlers.processes import Processes  # needs Unix
 
             self._processes = Processes(self._max_memory)
-
-    def take_waiting(self, now: float) -> Slot | None:
-        """The next job that was claimed ahead, if it may still start. From any thread."""
-        try:
-            slot = self._waiting.popleft()
-        except IndexError:
-            return None
-        if now > slot.start_by or not self._lifecycle.may_start_ahead:
-            self._waiting.appendleft(slot)  # the control thread releases it
-            return None
-        slot.started_at = now
-        return slot
 
     def collect(self) -> None:
         """Passes on what has ended so far."""
@@ -117,6 +122,29 @@ class HandlerPool:
     def close(self) -> None:
         if self._processes is not None:
             self._processes.close()
+
+    # In any thread
+
+    def take_waiting(self, now: float) -> Slot | None:
+        """The next job that was claimed ahead, if it may still start."""
+        try:
+            slot = self._waiting.popleft()
+        except IndexError:
+            return None
+        if now > slot.start_by or not self._lifecycle.may_start_ahead:
+            self._waiting.appendleft(slot)  # the control thread releases it
+            return None
+        slot.started_at = now
+        return slot
+
+    def _hand_over(self, call: Call, slots: Sequence[Slot]) -> None:
+        if call[0].handler.kind == "async":
+            self._handover.offer(call[0], slots)
+            post(self._app.loop, self._spawn, [call])
+        else:
+            self._threads.run(partial(self._in_thread, call))
+
+    # Where the handler runs: in the application's loop, or in a handler thread
 
     def _spawn(self, calls: list[Call]) -> None:
         for run, end in calls:
@@ -182,14 +210,16 @@ class HandlerPool:
             following = None
         elif now > slot.start_by or not self._can_follow(run, following):
             following = None
+        else:
+            following.state = "started"
         # Taken before the control thread sees a free slot, or both would start a job. An
         # interrupted handler takes none, because its slot may have been reused. Nor does one that
         # asks for a pause, which is to be announced at once.
         goes_on = self._waiting and not (run.cancel_reason or has_paused)
         successor = self.take_waiting(now) if goes_on else None
-        self._ended.append((slot, run, outcome, following is not None, now))
+        self._ended.append(Ended(slot, run, outcome, following is not None, now))
         if successor is not None:
-            return self._succeed(run, successor)
+            return self._continue_with(run, successor)
         if following is None:
             return None
         if following.handler.timeout is not None:
@@ -201,7 +231,8 @@ class HandlerPool:
             self._handover.offer(following, (slot,))
         return following, partial(self._end, slot)
 
-    def _succeed(self, ended: Run, slot: Slot) -> Call | None:
+    def _continue_with(self, ended: Run, slot: Slot) -> Call | None:
+        """Starts a job that was claimed ahead. Returns its call if it can run right here."""
         if len(self._waiting) <= self.announce_at:
             self.announce_at = 0
             self._announce()
@@ -209,6 +240,7 @@ class HandlerPool:
             run = slot.runs[0]
         except IndexError:  # abandoned
             return None
+        run.state = "started"
         call = run, partial(self._end, slot)
         if (is_async := run.handler.kind == "async") != (ended.handler.kind == "async"):
             self._hand_over(call, (slot,))
@@ -216,13 +248,6 @@ class HandlerPool:
         if is_async:
             self._handover.offer(run, (slot,))
         return call
-
-    def _hand_over(self, call: Call, slots: Sequence[Slot]) -> None:
-        if call[0].handler.kind == "async":
-            self._handover.offer(call[0], slots)
-            post(self._app.loop, self._spawn, [call])
-        else:
-            self._threads.run(partial(self._in_thread, call))
 
     def _can_follow(self, run: Run, following: Run) -> bool:
         return (
@@ -239,7 +264,7 @@ class HandlerPool:
             if slot not in closed:
                 self._pauses.note(run.job, outcome)
                 goes_on = run.rest_started and isinstance(outcome, Completed)
-                ended.append((slot, run, outcome, goes_on, now))
+                ended.append(Ended(slot, run, outcome, goes_on, now))
                 if not goes_on:
                     run.seconds = 0.0 if self._slots.is_shared(slot) else batch.call.seconds
                     closed.add(slot)
@@ -250,6 +275,7 @@ class HandlerPool:
             self._ended.extend(ended)
 
     def _announce(self) -> None:
+        """Has the control thread collect, unless it is about to."""
         self._will_announce = False
         if self._ended and not self._is_announced:
             self._is_announced = True

@@ -53,7 +53,9 @@ class Batch:
         self._returned: dict[int, Outcome] = {}
         call = self._call_async if first.handler.kind == "async" else self._call
         handler = replace(first.handler, function=call)
-        self.call = Run(RunningJob(*FIELDS(first.job)), handler, first.state, first.worker_id)
+        self.call = Run(
+            RunningJob(*FIELDS(first.job)), handler, first.lifespan_state, first.worker_id
+        )
         for run in runs:
             run.interrupt = partial(self._interrupt, run)
             run.retry_group = run.retry_group or first.job.id

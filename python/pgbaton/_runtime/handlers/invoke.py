@@ -104,7 +104,7 @@ def outcome_without_call(run: Run) -> Outcome | None:
     """The outcome of a job whose handler must not start; None if it may."""
     if run.cancel_reason == "cancelled":
         return Stopped()
-    if run.cancel_reason is not None or run.is_paused or run.is_held_back:
+    if run.cancel_reason is not None or run.is_paused or run.state == "held_back":
         return Released()
     if isinstance(run.job.payload, UnreadableJson):  # a retry would not help
         return Failed(str(run.job.payload), is_permanent=True)

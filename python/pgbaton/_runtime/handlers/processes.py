@@ -218,13 +218,13 @@ class ReportingRun(Run):
 
     def note_progress(self, values: dict[str, Any]) -> None:
         with self._turn:
-            if self.is_running:
+            if self.state != "ended":
                 self._pipe.send(("progress", values))
 
     def end(self, outcome: Outcome) -> None:
         flush_output()
         with self._turn:
-            self.is_running = False
+            self.state = "ended"
             self._pipe.send(("outcome", packed(outcome)))
 
 

@@ -1,4 +1,4 @@
-"""A job while its handler runs."""
+"""A claimed job: `RunningJob` is what its handler sees, and `Run` what the worker knows."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import timedelta
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from pgbaton._client.leases import STILL_HELD
 from pgbaton._runtime.jobs.pauses import ClaimPauses
@@ -30,6 +30,15 @@ from pgbaton.models import ClaimedJob, job_maker
 MAX_EVENTS = 2**31 - 1
 FIELDS = attrgetter(*ClaimedJob.__dataclass_fields__)
 
+# Strings, since they are used for every job and an enum's members are slower to look up.
+RunState = Literal[
+    "claimed",  # it waits for a slot, for its list, or for the job before it in its key batch
+    "held_back",  # the server may refuse the result before it, so it must not start
+    "started",  # it was passed to a thread or to the application's loop
+    "ended",  # it has its outcome
+]
+CancelReason = Literal["cancelled", "timeout", "shutdown", "expired", "lost"]
+
 
 class RunningJob(ClaimedJob):
     """A handler's argument: the claimed job, with cancellation and progress reporting."""
@@ -41,7 +50,7 @@ class RunningJob(ClaimedJob):
     @property
     def state(self) -> Any:
         """What the lifespan of the worker yielded; None without one, and in a process."""
-        return self._run.state
+        return self._run.lifespan_state
 
     @property
     def worker_id(self) -> str:
@@ -148,7 +157,7 @@ class FinishedRun:
     """Replaces a job's finished run. That breaks their reference cycle, so both are freed at once
     instead of by the garbage collector."""
 
-    state: Any
+    lifespan_state: Any
     worker_id: str
     cancel_reason: None = None
 
@@ -158,11 +167,15 @@ class FinishedRun:
 
 @dataclass(eq=False, slots=True)
 class Run:
-    """One run of a handler."""
+    """One attempt at a job.
+
+    Only the thread that owns the run changes its `state`. Other threads leave requests, which have
+    fields of their own so that neither write can undo the other.
+    """
 
     job: RunningJob
     handler: Handler
-    state: Any = None
+    lifespan_state: Any = None
     """What the worker's lifespan yielded."""
     worker_id: str = ""
     next: Run | None = field(default=None, repr=False)
@@ -171,6 +184,30 @@ class Run:
     """It follows another job of its key batch."""
     pauses: ClaimPauses | None = None
     """Those that handlers have asked for since its claim."""
+
+    # Written by its owner
+    state: RunState = "claimed"
+    has_seen_cancel: bool = False
+    seconds: float = 0.0
+    """For how long its handler used a slot; known once it has ended."""
+    interrupt: Callable[[], object] | None = None
+    """Interrupts the handler; None if that is impossible, as in a thread."""
+
+    # Requests to its owner
+    cancel_reason: CancelReason | None = None
+    """Why it should stop. The first reason stays."""
+    is_paused: bool = False
+    """Its key or queue was paused: it is released unless it has started."""
+    is_lost: bool = False
+    """The lease is lost, so the handler's outcome is not reported."""
+
+    # For the control thread
+    progress: dict[str, Any] = field(default_factory=dict)
+    """What the next heartbeat sends."""
+    timer: TimerHandle | None = None
+    """Fires at the handler's timeout."""
+
+    # Only for batch handlers
     rest_started: bool = False
     """The next job of its key batch is in the same list."""
     cohort: int | None = None
@@ -181,23 +218,6 @@ class Run:
     """Shared by the jobs of a list, so that they come back together."""
     is_suspect: bool = False
     """One of the jobs of its list made that list fail."""
-    is_held_back: bool = False
-    """The server may refuse the result before it, so it is released unless it has started."""
-    is_paused: bool = False
-    """Its key or queue was paused: it is released unless it has started."""
-    cancel_reason: str | None = None
-    """`cancelled`, `timeout`, `shutdown`, `expired` or `lost`; None while it may go on."""
-    has_seen_cancel: bool = False
-    is_lost: bool = False
-    """The lease is lost, so the handler's outcome is not reported."""
-    is_running: bool = True
-    """The handler has not ended yet."""
-    seconds: float = 0.0
-    """For how long its handler used a slot; known once it has ended."""
-    progress: dict[str, Any] = field(default_factory=dict)
-    timer: TimerHandle | None = None
-    interrupt: Callable[[], object] | None = None
-    """Interrupts the handler; None if that is impossible, as in a thread."""
 
     def __post_init__(self) -> None:
         set_run(self.job, self)
@@ -212,15 +232,19 @@ class Run:
 
     def conclude(self, outcome: Outcome) -> Outcome:
         """Ends the run; returns what to report."""
-        self.is_running, self.interrupt = False, None
+        self.state, self.interrupt = "ended", None
         if outcome is NO_RESULT and self.cancel_reason is None:
             return outcome
         outcome = self.interpret(outcome)
         if self.next is not None and isinstance(outcome, Completed) and outcome.may_be_refused:
-            self.next.is_held_back = True
+            self.next.hold_back()
         if self.cancel_reason == "expired" and isinstance(outcome, Stopped):
             self.is_lost = True  # the server recovers the job, as after a crash
         return outcome
+
+    def hold_back(self) -> None:
+        if self.state == "claimed":  # in a list it has started already
+            self.state = "held_back"
 
     def interpret(self, outcome: Outcome) -> Outcome:
         """What an outcome means, given why the handler was asked to stop."""
@@ -254,7 +278,7 @@ class Run:
         self.is_paused = verdict == "paused"
         if verdict == "cancel_requested":
             self.cancel("cancelled")
-        elif verdict not in STILL_HELD and self.is_running:
+        elif verdict not in STILL_HELD and self.state != "ended":
             self.lose()
 
     def lose(self) -> None:
@@ -262,9 +286,9 @@ class Run:
         self.is_lost = True
         self.cancel("lost")
 
-    def cancel(self, reason: str) -> None:
+    def cancel(self, reason: CancelReason) -> None:
         """Asks the handler to stop, and interrupts it if possible."""
-        if self.cancel_reason is None and self.is_running:
+        if self.cancel_reason is None and self.state != "ended":
             self.cancel_reason = reason
             interrupt = self.interrupt  # a thread sets it to None when the handler ends
             if interrupt is not None:

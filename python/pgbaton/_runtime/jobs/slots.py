@@ -7,10 +7,18 @@ from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
+from typing import Literal
 
 from pgbaton._runtime import timing
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.settings import Settings
+
+LeaseState = Literal[
+    "held",  # it is being renewed
+    "expired",  # no renewal succeeded before its local deadline
+    "lapsing",  # the handler exceeded its timeout, so it is no longer renewed
+    "lapsed",  # both the timeout and the local deadline have passed
+]
 
 
 @dataclass(eq=False, slots=True)
@@ -25,9 +33,8 @@ class Slot:
     claimed_at: datetime
     unreported: set[Run] = field(default_factory=set)
     """Finished runs that are not reported yet."""
-    is_overdue: bool = False
-    """Its handler exceeded its timeout, so the lease is left to expire."""
-    is_expired: bool = False
+    lease: LeaseState = "held"
+    """Only the control thread changes it."""
     blocks_since: float | None = None
     """When another claim of its identity was first turned away."""
     start_by: float = 0.0
@@ -36,8 +43,22 @@ class Slot:
     """When its handler was called; None while it waits."""
 
     @property
+    def is_overdue(self) -> bool:
+        """Whether its handler exceeded its timeout."""
+        return self.lease in ("lapsing", "lapsed")
+
+    @property
     def is_given_up(self) -> bool:
-        return self.is_expired or self.runs[0].is_lost
+        """Whether the server may have given its job to another worker."""
+        return self.lease in ("expired", "lapsed") or self.runs[0].is_lost
+
+    def time_out(self) -> None:
+        self.lease = "lapsing" if self.lease in ("held", "lapsing") else "lapsed"
+
+    def expire(self) -> None:
+        self.lease = "lapsed" if self.is_overdue else "expired"
+        for run in reversed(self.runs):
+            run.cancel("expired")
 
     def lose(self) -> None:
         """Marks the slot's runs as lost. Safe from any thread."""

@@ -37,6 +37,10 @@ class Lifecycle:
         seconds = self._settings.shutdown_timeout.total_seconds()
         return timing.GRACE if self.stopping_now.is_set() else max(timing.GRACE, seconds)
 
+    @property
+    def may_claim(self) -> bool:
+        return self.allowance(1) > 0
+
     def add_fetcher(self) -> asyncio.Event:
         self._fetchers.add(wake := asyncio.Event())
         return wake

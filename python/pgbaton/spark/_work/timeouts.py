@@ -30,7 +30,7 @@ class Timeouts:
                 continue
             self._warn(run := slot.runs[0])
             # The server itself records the loss of a last attempt.
-            if slot.is_expired and run.job.attempt != run.job.max_attempts:
+            if slot.lease == "lapsed" and run.job.attempt != run.job.max_attempts:
                 self._lost.add(slot)
                 self._tell(Notice("lost attempt", _message(run), run.job.queue, run.job.id))
 
