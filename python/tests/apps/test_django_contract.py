@@ -11,6 +11,7 @@ import pytest
 from internals import age_schedules, age_stopped_workers
 
 from pgbaton import Client, Fail, UnknownQueue
+from pgbaton.testing import clean
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shop")]
 
@@ -215,13 +216,24 @@ def test_a_periodic_task(periodic, shop):
     assert periodic.report.get_result(str(schedule.last_job_id)).return_value == "eu 01-01 00:00"
 
 
+@pytest.fixture
+def exclusive_queue(periodic, shop):
+    """Restores the policy, since other tests share the queue."""
+    client = Client(connection=shop)
+    [before] = [info.policy for info in client.list_queues() if info.queue == "default"]
+    client.update_queue("default", policy="exclusive")
+    yield
+    clean(shop)
+    client.update_queue("default", policy=before)
+
+
+@pytest.mark.usefixtures("exclusive_queue")
 @pytest.mark.parametrize(
     ("name", "kwargs", "is_removed"),
     [("report", {"shop": "us"}, False), ("report", {"full": True}, True), ("gone", {}, True)],
 )
 def test_only_a_run_that_does_not_fit_is_a_leftover(periodic, shop, name, kwargs, is_removed):
     client, schedule = Client(connection=shop), "default/shop.periodic.report"
-    client.update_queue("default", policy="exclusive")
     call = {"job_type": f"shop.periodic.{name}", "payload": {"args": [], "kwargs": kwargs}}
     client.declare_schedule(schedule, "default", "@yearly", **call)
     job_id = client.run_schedule(schedule)

@@ -50,6 +50,9 @@ def test_nothing_is_claimed_beside_a_long_job(dsn, client, monkeypatch, caplog, 
     long = client.enqueue_job("mail", job_type="long")
     with running(worker) as it:
         assert has_begun.wait(PATIENCE)
+        # A claim that was sent before the bound was reached could still get the next job.
+        databases = [consumer.context.database for consumer in worker._supervisor.consumers]
+        wait_until(lambda: not any(database._in_use.locked() for database in databases))
         later = client.enqueue_job(queue, singleton_key="k")
         wait_until(lambda: events(caplog, "restart"))
         may_end.set()
