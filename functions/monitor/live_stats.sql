@@ -1,6 +1,6 @@
 -- One row for each queue (or the named one): live jobs by state, the age of the next job and, for FIFO queues, the
 -- number of blocked keys, the longest block and the highest retry count. Reads only live jobs, so unlike queue_stats
--- its cost does not grow with history.
+-- its cost does not grow with history. The age leaves out jobs under a timed pause.
 -- most: caps each count in each queue, and the rows read for it, at 1 to 1,000,000. A count that reaches the cap is a
 -- lower bound, and max_retry_count covers only the jobs that were read. Leased jobs are always counted in full.
 -- Raises PB001 or 22023.
@@ -13,11 +13,20 @@ as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_queue_ids constant integer[] := pgbaton._queue_filter(queue, 'monitor');
+    v_paused_ids integer[] := '{}';  -- lanes
 begin
     if most is not null then
         perform pgbaton._check_max_rows('most', most, 1000000);
         return query select l.* from pgbaton._live_stats_up_to(v_queue_ids, most, '{}') as l;
         return;
+    end if;
+    if pgbaton._has_holds() then
+        v_paused_ids := array(
+            with paused as (select p.queue_id, p.tenant from pgbaton.timed_pause as p where p.ends_at > v_now)
+            select l.id from paused as p inner join pgbaton.lane as l using (queue_id, tenant)
+            union
+            select l.id from paused as p inner join pgbaton.lane as l using (queue_id) where p.tenant = ''
+        );
     end if;
     return query
     select
@@ -41,7 +50,9 @@ begin
                 else s.state::text
             end as doing,
             sum(s.hi - s.lo + 1) as jobs,
-            (min(array[s.position, s.lo]) filter (where s.ready))[2] as oldest_ready
+            (min(array[s.position, s.lo]) filter (
+                where s.ready and s.lane_id not in (select unnest(v_paused_ids))
+            ))[2] as oldest_ready
         from pgbaton.span as s
         where v_queue_ids is null or s.queue_id = any (v_queue_ids)
         group by 1, 2

@@ -11,6 +11,7 @@ set jit = off
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();
+    v_has_holds constant boolean := pgbaton._has_holds();
 begin
     return query
     with held as (
@@ -86,6 +87,7 @@ begin
         cross join lateral (
             select j.created_at from pgbaton.job as j where j.id = s.lo offset 0
         ) as k
+        where not v_has_holds or pgbaton._lane_paused_until(h.lane_id, v_now) is null
         order by s.position
         limit 1
     ) as n on true

@@ -223,3 +223,18 @@ def test_a_queue_that_has_not_opted_in_gets_one_warning(dsn, client, caplog):
 def test_another_pause_is_refused(pause):
     with pytest.raises(ValueError, match='pass "tenant" or "queue"'):
         Snooze(HOUR, pause=pause)
+
+
+def test_a_pause_for_a_job_from_before_tenants_is_warned_of(dsn, client, caplog):
+    client.create_queue("older")
+    client.enqueue_job("older", tenant="acme")
+    client.set_tenant_mode("older")
+    worker = Worker(dsn)
+
+    @worker.handler("older")
+    def send(job):
+        raise Snooze(HOUR, pause="tenant")
+
+    worker.run(burst=True)
+    assert "no tenant was paused" in caplog.text
+    assert paused(client, "older") == []
