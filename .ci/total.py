@@ -11,8 +11,10 @@ def main() -> int:
     passed = failed = 0
     for file in sorted(Path("build").rglob("*.xml")):
         for case in ET.parse(file).iter("testcase"):  # noqa: S314 - written by our own tests
-            if case.find("failure") is not None or case.find("error") is not None:
+            if problems := case.findall("failure") + case.findall("error"):
                 failed += 1
+                # A long log may be cut in the middle, so the causes are repeated at its end.
+                print(f"failed: {case.get('name')}: {problems[0].get('message', '')[:600]}")
             elif case.find("skipped") is None:
                 passed += 1
     print(f"{passed} passed, {failed} failed")

@@ -37,6 +37,7 @@ begin
             perform pgbaton._add_timed_pause(v_pause.queue, v_pause.tenant, v_pause.duration, v_pause.job_id);
         else
             raise warning using
+                errcode = '01B03',
                 message = format('no tenant was paused, because a job of queue "%s" has none', (v_pause.queue).name),
                 hint = 'Only jobs enqueued after set_tenant_mode have a tenant. For others, pause the queue.';
         end if;
