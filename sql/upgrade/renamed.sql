@@ -33,7 +33,6 @@ declare
         "_hold_permits": "_consume_permits",
         "_holder_place": "_parse_holder_cursor",
         "_keys_to_heal": "_keys_to_repair",
-        "_lease": "_lease_spans",
         "_lease_in_order": "_lease_in_place",
         "_leave_parents": "_add_parent_events",
         "_let_go": "_release_dependents",

@@ -42,7 +42,7 @@ begin
     if v_lanes.lane_ids is null then
         v_lanes := pgbaton._lane_starts(queue_ids, plain_ids, job_types, tags, v_event_floor, types_by_queue);
     end if;
-    if 0 > any (v_lanes.lane_ids) or passed is not null then
+    if 0 > any (v_lanes.lane_ids) or passed is not null then  -- a negative id is a ring of tenants
         v_turns := pgbaton._pick_next_round(v_lanes, limited_ids, batch_size, v_free, worker_id, tags, passed);
         select
             v_turns.passed, v_turns.plain_last_ids, v_turns.mergeable_ids, v_turns.cut_spans, v_turns.keyed_first_ids,
