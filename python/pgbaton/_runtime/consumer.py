@@ -23,7 +23,7 @@ from pgbaton._runtime.reporting.failures import FailureHooks, LeaseFailures
 from pgbaton._runtime.reporting.reporter import Reporter
 from pgbaton._runtime.shared.context import Context
 
-OLDEST_DATABASE = "0.3.1.dev6"
+OLDEST_DATABASE = "0.3.1.dev7"
 """The first version with all the arguments that a worker passes."""
 
 

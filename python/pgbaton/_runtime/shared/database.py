@@ -32,6 +32,8 @@ from pgbaton._runtime.shared.log import EventLog
 from pgbaton._util.alarm import Alarm
 
 T = TypeVar("T")
+IGNORED_PAUSE = "01B03"
+"""The SQLSTATE of the warning that a handler's pause found no tenant."""
 
 
 class Database(OwnConnection):
@@ -46,6 +48,7 @@ class Database(OwnConnection):
         self.address: tuple[object, ...] = ()
         self.on_notice: Callable[[Diagnostic], None] = lambda notice: None
         self._log = log
+        self._warned: set[str] = set()
         self._call_timeout = self._timeout = settings.call_timeout.total_seconds()
         self._in_use = asyncio.Lock()
         self._call_began: float | None = None
@@ -147,6 +150,7 @@ class Database(OwnConnection):
         info = connection.info
         self.address = self.address or (info.host, info.port, info.dbname)
         connection.add_notice_handler(self.on_notice)
+        connection.add_notice_handler(self._log_ignored_pause)
         await super()._set_up(connection)
         self._timeout = connection.session.statement_timeout or self._call_timeout
         if connection.session.is_direct:
@@ -157,6 +161,12 @@ class Database(OwnConnection):
             )
         else:  # statement_timeout does not count the time in a pooler's queue
             self._timeout = max(self._timeout, self._call_timeout)
+
+    def _log_ignored_pause(self, notice: Diagnostic) -> None:
+        message = f"found that {notice.message_primary}. {notice.message_hint}"
+        if notice.sqlstate == IGNORED_PAUSE and message not in self._warned:
+            self._warned.add(message)
+            self._log.worker(logging.WARNING, "ignored pause", message)
 
     def _start_timer(self, seconds: float) -> None:
         self._deadline.set(asyncio.get_running_loop().time() + seconds)
