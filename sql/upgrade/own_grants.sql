@@ -23,7 +23,6 @@ declare
         {"needs": ["find_jobs"], "gets": ["get_key", "busiest_keys"]},
         {"needs": ["list_dead_jobs"], "gets": ["failure_causes"]},
         {"needs": ["blocked_keys"], "gets": ["list_blocked_keys", "find_blocked_keys"]},
-        {"needs": ["live_stats"], "gets": ["list_tenants", "get_tenant_mode"]},
         {"needs": ["list_queues"], "gets": ["list_queue_limits"]},
         {"needs": ["claimed_jobs"], "gets": ["isolate_jobs", "isolated_jobs"]},
         {"needs": ["report_and_claim"], "also": ["isolated_jobs"]},
