@@ -63,7 +63,7 @@ class Situation:
     is_flowing: bool
     """The last claim was granted jobs ahead."""
     is_woken: bool
-    """Something has changed since these facts were gathered."""
+    """Something has changed while these facts were gathered."""
     is_idle: bool
     """No handler's outcome is worth waiting for."""
     is_stopping: bool
@@ -135,7 +135,7 @@ def after_claim(
         wait: the seconds that the server advises.
         is_busy: the server's reason is that work may become claimable at any moment.
         empty_claims: claims in a row that brought neither a job nor a wait.
-        expected_for: the seconds of EXPECT_WORK since the last job.
+        expected_for: the advised waits of EXPECT_WORK, summed since the last job.
         may_sleep: a slot is still free, and nothing has woken the loop.
     """
     if empty_claims > 1:
