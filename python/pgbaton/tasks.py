@@ -276,7 +276,7 @@ class Task(Generic[P, R]):
         if (key := self._key_of(given)) is not None:
             job["singleton_key"] = key
         if self._dedup is not None:
-            own = self._made_of(self._dedup, self._dedup_parts, given, "task_dedup_id")
+            own = self._compute(self._dedup, self._dedup_parts, given, "task_dedup_id")
             job["dedup_id"] = scoped(self.name, own)
         job.update(self.options)  # type: ignore[typeddict-item]
         if (tenant := self._tenant_of(given)) is not None:
@@ -391,7 +391,7 @@ class Task(Generic[P, R]):
     def _key_of(self, given: Mapping[str, Any]) -> str | None:
         if self._key is None:
             return None
-        return self._made_of(self._key, self._key_parts, given, "key")
+        return self._compute(self._key, self._key_parts, given, "key")
 
     def _set_tenant(self, tenant: Tenant | None) -> None:
         self._tenant = tenant
@@ -403,10 +403,10 @@ class Task(Generic[P, R]):
 
     def _tenant_of(self, given: Mapping[str, Any]) -> str | None:
         if callable(self._tenant):
-            return self._made_of(self._tenant, self._tenant_parts, given, "tenant")
+            return self._compute(self._tenant, self._tenant_parts, given, "tenant")
         return self._tenant
 
-    def _made_of(
+    def _compute(
         self, make: Callable[..., Any], parts: list[str] | None, given: Mapping[str, Any], what: str
     ) -> str | None:
         defaults = {name: p.default for name, p in self._signature.parameters.items()}

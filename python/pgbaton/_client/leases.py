@@ -4,8 +4,17 @@ from __future__ import annotations
 
 import asyncio
 from collections import defaultdict
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Container,
+    Iterable,
+    Iterator,
+    Sequence,
+)
 from math import inf
+from typing import Generic, TypeVar
 
 from pgbaton.models import ClaimedJob, Verdict, elapsed
 
@@ -14,11 +23,49 @@ RENEW_AFTER = 1 / 3
 STILL_HELD = frozenset({"ok", "paused", "cancel_requested"})
 """The verdicts of a renewal after which the caller still holds the job."""
 MIN_PRUNE_SIZE = 10
+ClaimT = TypeVar("ClaimT")
 
 
 def renewal_delay(lease_seconds: float, longest: float = inf) -> float:
     """Seconds from the grant of a lease to its renewal."""
     return min(lease_seconds * RENEW_AFTER, longest)
+
+
+class RenewalSchedule(Generic[ClaimT]):
+    """When to renew each claim of a worker or stream. It reads no clock and calls no server."""
+
+    def __init__(self) -> None:
+        self._due_at: dict[ClaimT, float] = {}
+        self._prune_at = 0
+
+    def __len__(self) -> int:
+        return len(self._due_at)
+
+    def __iter__(self) -> Iterator[ClaimT]:
+        return iter(self._due_at)
+
+    def add(self, claim: ClaimT, since: float, seconds: float, longest: float = inf) -> float:
+        """Notes a lease of this length, granted or renewed at `since`. Returns when it is due."""
+        due_at = self._due_at[claim] = since + renewal_delay(seconds, longest)
+        return due_at
+
+    def remove(self, claim: ClaimT) -> None:
+        del self._due_at[claim]
+
+    def is_due(self, claim: ClaimT, now: float) -> bool:
+        return self._due_at.get(claim, inf) <= now
+
+    def next_at(self) -> float:
+        return min(self._due_at.values(), default=inf)
+
+    @property
+    def needs_pruning(self) -> bool:
+        """Whether it has doubled since `keep_only`. Most claims end long before their renewal."""
+        return len(self._due_at) >= self._prune_at
+
+    def keep_only(self, held: Container[ClaimT]) -> None:
+        self._due_at = {claim: at for claim, at in self._due_at.items() if claim in held}
+        self._prune_at = max(MIN_PRUNE_SIZE, 2 * len(self._due_at))
 
 
 class Leases:
@@ -40,18 +87,15 @@ class Leases:
         self._extend = extend
         self._longest = longest
         self._loop = asyncio.get_running_loop()
-        self._due_of: dict[int, float] = {}
-        self._prune_at = MIN_PRUNE_SIZE
+        self._schedule = RenewalSchedule[int]()
         self.due = inf
         """The loop time of the next renewal. It may be early if those jobs are no longer held."""
 
     def begin(self, jobs: Sequence[ClaimedJob]) -> None:
         """Starts tracking the jobs of a claim that was just made."""
-        if len(self._due_of) >= self._prune_at:  # most claims finish before their first renewal
-            self._forget_all_but(by_token(self._held()))
-            self._prune_at = max(MIN_PRUNE_SIZE, 2 * len(self._due_of))
-        self._note(jobs, self._loop.time())
-        self.due = min(self.due, self._due_of[jobs[0].lease_token])
+        if self._schedule.needs_pruning:
+            self._schedule.keep_only(by_token(self._held()))
+        self.due = min(self.due, self._note(jobs, self._loop.time()))
 
     async def extend(self, at_once: bool = False) -> AsyncIterator[tuple[ClaimedJob, str]]:
         """Renews the leases that are due, or all with `at_once`, and yields each job's verdict."""
@@ -59,24 +103,23 @@ class Leases:
         if now < self.due and not at_once:
             return
         claims = by_token(self._held())
-        self._forget_all_but(claims)
+        for ended in set(self._schedule).difference(claims):
+            self._schedule.remove(ended)
         for token, jobs in claims.items():
             # A token is missing if its claim was dropped while another was being renewed.
-            if at_once or self._due_of.get(token, inf) <= now:
+            if at_once or self._schedule.is_due(token, now):
                 began = self._loop.time()
                 verdicts = await self._extend([job.id for job in jobs], token)
                 self._note(jobs, began)
                 for job, verdict in zip(jobs, verdicts, strict=True):
                     yield job, verdict.verdict
-        self.due = min(self._due_of.values(), default=inf)
+        self.due = self._schedule.next_at()
 
-    def _note(self, jobs: Sequence[ClaimedJob], began: float) -> None:
+    def _note(self, jobs: Sequence[ClaimedJob], began: float) -> float:
         shortest = min(elapsed(job.claimed_at, job.lease_until) for job in jobs)
-        due = began + renewal_delay(shortest.total_seconds(), self._longest)
-        self._due_of[jobs[0].lease_token] = due
-
-    def _forget_all_but(self, claims: dict[int, list[ClaimedJob]]) -> None:
-        self._due_of = {token: due for token, due in self._due_of.items() if token in claims}
+        return self._schedule.add(
+            jobs[0].lease_token, began, shortest.total_seconds(), self._longest
+        )
 
 
 def by_token(jobs: Iterable[ClaimedJob]) -> dict[int, list[ClaimedJob]]:

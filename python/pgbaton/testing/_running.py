@@ -10,9 +10,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from pgbaton._client.protocol import Subscription
+from pgbaton._runtime.decisions.held_jobs import outcome_without_call
 from pgbaton._runtime.handlers.batch import Batch, jobs_per_slot
 from pgbaton._runtime.handlers.hooks import Around, Failure, Surrounding
-from pgbaton._runtime.handlers.invoke import outcome_without_call, run_async, run_sync
+from pgbaton._runtime.handlers.invoke import run_async, run_sync
 from pgbaton._runtime.handlers.isolation import group_of, list_size, may_share_retry
 from pgbaton._runtime.jobs.pauses import Pauses
 from pgbaton._runtime.jobs.run import FIELDS, Run, RunningJob

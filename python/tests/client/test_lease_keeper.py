@@ -185,7 +185,7 @@ def test_memory_is_bounded_by_twice_the_held_jobs() -> None:
         for token in range(1000):
             s.held = s.held[-4:]
             s.claim(claimed(token, token))
-            assert len(s.leases._due_of) <= 11
+            assert len(s.leases._schedule) <= 11
 
     told(story)
 

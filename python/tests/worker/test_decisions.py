@@ -10,7 +10,7 @@ from random import Random
 import pytest
 
 from pgbaton._runtime import timing
-from pgbaton._runtime.claiming.decisions import (
+from pgbaton._runtime.decisions.claim_loop import (
     Action,
     AfterClaim,
     Situation,

@@ -12,9 +12,10 @@ from math import inf
 
 import psycopg
 
-from pgbaton._client.leases import renewal_delay
+from pgbaton._client.leases import RenewalSchedule, renewal_delay
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
+from pgbaton._runtime.decisions.held_jobs import Renewal, at_renewal, local_deadline
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.jobs.slots import Slot
 from pgbaton._runtime.shared.context import Context
@@ -32,13 +33,10 @@ class Lease:
     since: float
     """When the call that granted it was sent, so the local deadline precedes the server's."""
     slots: list[Slot] = field(default_factory=list)
-    renew_at: float = inf
-    """Infinite during a renewal."""
 
     @property
-    def deadline(self) -> float:
-        """The local deadline, with a margin for the handler to stop."""
-        return self.since + self.seconds - min(1.0, self.seconds / 20)
+    def is_needed(self) -> bool:
+        return any(slot.runs or slot.unreported for slot in self.slots)
 
 
 class Renewer:
@@ -49,13 +47,14 @@ class Renewer:
         self._context = context
         self._on_lost = on_lost
         self._loop = asyncio.get_running_loop()
-        self._leases: set[Lease] = set()
-        self._prune_at = 0
+        self._leases = RenewalSchedule[Lease]()
+        """Without those that are being renewed."""
         self._alarm = Alarm(self._renew_due)
 
     async def hold(self, slots: Sequence[Slot], sent_at: float) -> None:
         """Tracks the leases of a claim. Those of a slow claim are renewed before this returns."""
-        self._prune()
+        if self._leases.needs_pruning:
+            self._leases.keep_only({lease for lease in self._leases if lease.is_needed})
         leases: dict[datetime, Lease] = {}
         for until, group in groupby(slots, lambda slot: slot.runs[0].job.lease_until):
             own = list(group)  # comparing datetimes costs less than hashing each
@@ -63,7 +62,6 @@ class Renewer:
                 leases[until] = Lease(elapsed(own[0].claimed_at, until).total_seconds(), sent_at)
             leases[until].slots += own
         for lease in leases.values():
-            self._leases.add(lease)
             if self._loop.time() < lease.since + renewal_delay(lease.seconds):
                 self._schedule(lease)
             else:
@@ -71,44 +69,37 @@ class Renewer:
                 await self._renew(lease)
 
     def close(self) -> None:
-        self._leases.clear()
-
-    def _prune(self) -> None:
-        """Most jobs end long before their first renewal."""
-        if len(self._leases) >= self._prune_at:
-            for lease in list(self._leases):
-                if not any(_held(slot) for slot in lease.slots if slot.runs or slot.unreported):
-                    self._leases.discard(lease)
-            self._prune_at = 2 * len(self._leases)
+        self._alarm.clear()
 
     def _schedule(self, lease: Lease) -> None:
         has_key_batch = any(len(slot.runs) > 1 for slot in lease.slots)
         longest = timing.KEY_BATCH_RENEWAL if has_key_batch else inf
-        lease.renew_at = lease.since + renewal_delay(lease.seconds, longest)
-        self._alarm.set_no_later_than(lease.renew_at)
+        self._alarm.set_no_later_than(self._leases.add(lease, lease.since, lease.seconds, longest))
 
     def _renew_due(self) -> None:
         now = self._loop.time()
-        for lease in self._leases:
-            if lease.renew_at <= now:
-                lease.renew_at = inf
+        for lease in list(self._leases):
+            if self._leases.is_due(lease, now):
+                self._leases.remove(lease)
                 self._context.spawn(self._renew(lease))
-        if (earliest := min((lease.renew_at for lease in self._leases), default=inf)) < inf:
-            self._alarm.set(earliest)
+        if self._leases:
+            self._alarm.set(self._leases.next_at())
 
     async def _renew(self, lease: Lease) -> None:
-        deadline = lease.deadline
-        for slot in lease.slots:
-            if slot.is_overdue:
-                self._loop.call_at(deadline, self._expire, slot)
-        lease.slots = [slot for slot in lease.slots if _held(slot) and not slot.is_overdue]
+        deadline = local_deadline(lease.since, lease.seconds)
+        slots, lease.slots = lease.slots, []
+        for slot in slots:
+            match at_renewal(slot):
+                case Renewal.RENEW:
+                    lease.slots.append(slot)
+                case Renewal.LET_LAPSE:
+                    self._loop.call_at(deadline, self._expire, slot)
         if lease.slots and await self._extend_before(lease, deadline):
             for slot in lease.slots:
                 if slot.runs and slot.runs[0].is_lost:
                     self._on_lost(slot)
             self._schedule(lease)
             return
-        self._leases.discard(lease)
         for slot in lease.slots:
             self._expire(slot)
 

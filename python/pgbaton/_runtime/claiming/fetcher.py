@@ -18,7 +18,10 @@ from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
 from pgbaton._runtime.background.renewer import Renewer
 from pgbaton._runtime.claiming.advice import BusyKeyAdvice, CapacityAdvice, KeyAdvice, TenantAdvice
-from pgbaton._runtime.claiming.decisions import (
+from pgbaton._runtime.claiming.queues import Queues
+from pgbaton._runtime.claiming.subscriptions import Subscriptions
+from pgbaton._runtime.claiming.waiter import Waiter
+from pgbaton._runtime.decisions.claim_loop import (
     Action,
     AfterClaim,
     Situation,
@@ -29,9 +32,6 @@ from pgbaton._runtime.claiming.decisions import (
     next_step,
     while_full,
 )
-from pgbaton._runtime.claiming.queues import Queues
-from pgbaton._runtime.claiming.subscriptions import Subscriptions
-from pgbaton._runtime.claiming.waiter import Waiter
 from pgbaton._runtime.execution.executor import Executor
 from pgbaton._runtime.execution.pace import Pace
 from pgbaton._runtime.handlers.isolation import may_share_retry

@@ -11,11 +11,11 @@ from contextlib import suppress
 from datetime import timedelta
 
 from pgbaton._runtime import timing
+from pgbaton._runtime.decisions.held_jobs import Turn, in_key_batch, refusal
 from pgbaton._runtime.execution.handover import Handover
 from pgbaton._runtime.execution.list_builder import ListBuilder
 from pgbaton._runtime.execution.pace import Pace
 from pgbaton._runtime.execution.pool import Ended, HandlerPool
-from pgbaton._runtime.handlers.invoke import outcome_without_call
 from pgbaton._runtime.handlers.isolation import is_unexplained
 from pgbaton._runtime.jobs.pauses import ClaimPauses
 from pgbaton._runtime.jobs.registry import REGISTRY
@@ -92,7 +92,7 @@ class Executor:
             if not slot.runs:  # abandoned
                 continue
             run = slot.runs[0]
-            if run.is_reserved and self._ends_key_batch(slot, now):
+            if run.is_reserved and self._turn_in_key_batch(slot, now) == "give_back":
                 self._give_back(slot)
             elif run.handler.max_size is not None:
                 listed.append(slot)
@@ -106,36 +106,27 @@ class Executor:
             for slot in self.lists.add(listed, has_backlog):
                 self._give_back(slot)
 
-    def _ends_key_batch(self, slot: Slot, now: float) -> bool:
-        """After its slice it makes room for other jobs, unless the worker claims no more."""
+    def _turn_in_key_batch(self, slot: Slot, now: float) -> Turn:
         lifecycle = self._context.lifecycle
-        return lifecycle.is_over_memory or (now > slot.start_by and lifecycle.may_claim)
+        return in_key_batch(
+            slot, now, may_claim=lifecycle.may_claim, is_over_memory=lifecycle.is_over_memory
+        )
 
     def _may_start(self, slot: Slot) -> bool:
-        """Whether the slot's first job may start. If not, that job is settled."""
+        """Registers the key of the slot's first job if that may start, or else settles the job."""
         run = slot.runs[0]
-        if run.is_snoozed:
-            self._give_back(slot)
-            return False
-        if (outcome := self._refusal(slot, run)) is not None:
-            run.state = "ended"
-            self._settle(slot, run, outcome)
-        return outcome is None
-
-    def _refusal(self, slot: Slot, run: Run) -> Outcome | None:
-        """The outcome of a job that must not start. With None, its key is now registered."""
-        if self._stopping.is_set() or slot.is_overdue:
+        if (self._stopping.is_set() or slot.is_overdue) and not run.is_snoozed:
             run.cancel("shutdown")
-        outcome = outcome_without_call(run)
-        if isinstance(outcome, Released):
-            return Unstarted(is_counted=True)
-        if outcome is None and not REGISTRY.enter(slot):
+        if (outcome := refusal(run)) is None:
+            if REGISTRY.enter(slot):
+                return True
             message = (
                 "is deferred for a second: a handler that lost its lease is still running its key"
             )
             self._log.job(logging.WARNING, "key is busy", run.job, message)
-            return Released(timedelta(seconds=timing.BUSY_KEY_DELAY))
-        return outcome
+            outcome = Released(timedelta(seconds=timing.BUSY_KEY_DELAY))
+        self._end_unstarted(slot, outcome)
+        return False
 
     def _note_start(self, slot: Slot, run: Run) -> None:
         if run.job.attempt > 1:
@@ -279,9 +270,13 @@ class Executor:
         self._give_back_late()
 
     def _give_back(self, slot: Slot) -> None:
-        self._context.lifecycle.note_unstarted(len(slot.runs))
+        self._end_unstarted(slot, Unstarted())
+
+    def _end_unstarted(self, slot: Slot, outcome: Outcome) -> None:
+        if isinstance(outcome, Unstarted) and not outcome.is_counted:
+            self._context.lifecycle.note_unstarted(len(slot.runs))
         slot.runs[0].state = "ended"
-        self._settle(slot, slot.runs[0], Unstarted())
+        self._settle(slot, slot.runs[0], outcome)
 
     # Lists of batch handlers
 

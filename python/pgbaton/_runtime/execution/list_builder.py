@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 from math import ceil
 
 from pgbaton._client.protocol import MAX_CLAIM
+from pgbaton._runtime.decisions.held_jobs import outcome_without_call
 from pgbaton._runtime.handlers.batch import jobs_per_slot
-from pgbaton._runtime.handlers.invoke import outcome_without_call
 from pgbaton._runtime.handlers.isolation import Followers, group_of, list_size
 from pgbaton._runtime.jobs.run import Handler, Run
 from pgbaton._runtime.jobs.slots import Slot

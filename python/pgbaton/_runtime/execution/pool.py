@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING
 
 from pgbaton._client.tracing import is_used
 from pgbaton._runtime import timing
+from pgbaton._runtime.decisions.held_jobs import after_waiting, outcome_without_call
 from pgbaton._runtime.execution.handover import Handover
 from pgbaton._runtime.handlers.application import post
 from pgbaton._runtime.handlers.batch import Batch
 from pgbaton._runtime.handlers.invoke import (
-    outcome_without_call,
     run_async,
     run_async_untraced,
     run_sync,
@@ -131,7 +131,7 @@ class HandlerPool:
             slot = self._waiting.popleft()
         except IndexError:
             return None
-        if now > slot.start_by or not self._lifecycle.may_start_ahead:
+        if after_waiting(slot, now, may_start_ahead=self._lifecycle.may_start_ahead) == "give_back":
             self._waiting.appendleft(slot)  # the control thread releases it
             return None
         slot.started_at = now
@@ -250,6 +250,7 @@ class HandlerPool:
         return call
 
     def _can_follow(self, run: Run, following: Run) -> bool:
+        """A shortcut for the plain case. In any other, the control thread decides."""
         return (
             following.handler.kind == run.handler.kind
             and following.handler.max_size is None

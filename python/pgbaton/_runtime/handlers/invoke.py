@@ -14,12 +14,10 @@ from pgbaton._runtime.outcomes import (
     Completed,
     Failed,
     Outcome,
-    Released,
     Stopped,
     of_error,
     of_result,
 )
-from pgbaton.models import UnreadableJson
 
 
 def run_sync(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLoop) -> Outcome:
@@ -98,14 +96,3 @@ async def run_async_untraced(run: Run, around: Sequence[Around]) -> Outcome:
         return of_error(error) if run.cancel_reason is None else Stopped()
     except BaseException as error:  # SystemExit would end the loop
         return of_error(error, run.handler.rules)
-
-
-def outcome_without_call(run: Run) -> Outcome | None:
-    """The outcome of a job whose handler must not start; None if it may."""
-    if run.cancel_reason == "cancelled":
-        return Stopped()
-    if run.cancel_reason is not None or run.is_paused or run.state == "held_back":
-        return Released()
-    if isinstance(run.job.payload, UnreadableJson):  # a retry would not help
-        return Failed(str(run.job.payload), is_permanent=True)
-    return None

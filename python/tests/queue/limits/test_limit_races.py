@@ -1182,3 +1182,17 @@ def test_concurrent_claims_obey_a_lowered_limit(
     assert len(two.claim("q", 3)) == 1
     assert running(db) == used(db) == 2
     sound()
+
+
+def test_a_full_queue_does_not_hide_another_whose_first_job_is_locked(db, open_session):
+    for name, limit in (("full", 1), ("roomy", 9)):
+        db.rows("select pgbaton.create_queue(%s)", name)
+        db.rows("select pgbaton.set_queue_limits(%s, max_running => %s)", name, limit)
+    admitted, _ = db.enqueue("full"), db.enqueue("full")
+    locked, free = db.enqueue("roomy", job_type="a"), db.enqueue("roomy", job_type="b")
+    other = open_session()
+    other.begin()
+    assert other.one("select id from pgbaton.claim_job_batch('other', '{roomy}', '{a}')") == locked
+    claim = "select array_agg(id order by id) from pgbaton.claim_job_batch('w', '{full,roomy}')"
+    assert db.one(claim) == [admitted, free]
+    other.commit()

@@ -1,4 +1,4 @@
-"""What the claim loop does next. These functions read no clock and change nothing.
+"""What the claim loop does next.
 
 A round has three decisions: `while_full` if jobs wait for a slot, then `next_step`, and
 `after_claim` if that step asked for jobs. `Fetcher` gathers the facts and acts on the results.

@@ -1,0 +1,1 @@
+"""What a worker does next. These functions read no clock and change nothing."""
