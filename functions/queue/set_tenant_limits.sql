@@ -5,6 +5,7 @@
 --
 -- Waits for other calls that change the queue, and for its claims in progress. The first max_running in a queue also
 -- waits for open producer transactions, and then reads all live jobs.
+-- Sends the warning 01B03 if it misses ready jobs because they were enqueued before set_tenant_mode.
 -- Raises PB001, PB003 (the queue has no tenants), PB009, 22004, 22023 or 40001.
 create or replace function pgbaton.set_tenant_limits(
     queue text,
@@ -46,6 +47,9 @@ begin
     insert into pgbaton.tenant_limit (queue_id, max_running, rate_count, rate_interval, tenant)
     select v_queue.id, max_running, rate_count, rate_interval, v_name
     where num_nonnulls(max_running, rate_count) > 0;
+    if found then
+        perform pgbaton._warn_of_older_jobs(v_queue, tenant);
+    end if;
     update pgbaton.queue as q set is_limited = pgbaton._has_limits(q.id) where q.id = v_queue.id;
     perform nextval('pgbaton.edge_seq'), nextval('pgbaton.hold_seq');
     perform pgbaton._apply_tenant_limits(v_queue.id, tenant);

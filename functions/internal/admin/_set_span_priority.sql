@@ -1,23 +1,25 @@
--- Stores detached, unclaimed spans of one queue in the lanes of this priority. They keep their positions. Raises PB010
--- if that needs more lanes than the queue allows.
+-- Stores detached, unclaimed spans of one queue in the lanes of this priority. They keep their positions and their
+-- tenants. Raises PB010 if that needs more lanes than the queue allows.
 create or replace function pgbaton._set_span_priority(queue pgbaton.queue, spans pgbaton.span[], priority integer)
 returns void
 language plpgsql volatile
 as $$
 declare
+    v_lane record;
     v_old_lanes integer[];
     v_new_lanes integer[];
     v_ready_lanes integer[];
     v_moved pgbaton.span[];
 begin
-    select array_agg(l.id), array_agg(pgbaton._lane_id(queue, _set_span_priority.priority, l.job_type, l.tags))
-    into v_old_lanes, v_new_lanes
-    from (
-        select n.id, n.job_type, n.tags from pgbaton.lane as n
-        where n.id in (select s.lane_id from unnest(spans) as s)
-        order by n.id
-        offset 0
-    ) as l;
+    for v_lane in
+        select l.id, l.job_type, l.tags from pgbaton.lane as l
+        where l.id in (select s.lane_id from unnest(spans) as s)
+        order by l.id
+    loop
+        queue.has_tenants := v_lane.id < 0;  -- as when the jobs were enqueued
+        v_old_lanes := v_old_lanes || v_lane.id;
+        v_new_lanes := v_new_lanes || pgbaton._lane_id(queue, priority, v_lane.job_type, v_lane.tags);
+    end loop;
     update pgbaton.job as j
     set lane_id = v_new_lanes[array_position(v_old_lanes, j.lane_id)]
     where j.id = any (array(select generate_series(s.lo, s.hi) from unnest(spans) as s));

@@ -36,14 +36,14 @@ begin
         -- 2. Tasks that have only an action. The sweep and its parts:
         when 'sweep' then
             return pgbaton._sweep(not pgbaton._was_maintained(date_bin('10 minutes', at, 'epoch'), at));
-        when 'times ahead' then perform pgbaton._drop_future_watermarks(at);
+        when 'times ahead' then perform pgbaton._task_repair_future_times(at);
         when 'scan bounds' then perform pgbaton._repair_scan_bounds(at, with_lanes => false);
         when 'all scan bounds' then perform pgbaton._task_repair_all_scan_bounds(at);
         when 'late events' then perform pgbaton._renumber_events(subject::xid8);
         when 'rewinds' then perform pgbaton._renumber_rewinds(subject::xid8);
         when 'lanes' then return jsonb_build_object('lanes_rewound', pgbaton._recheck_watermarks(subject::xid8));
         when 'late turns' then perform pgbaton._recheck_turns(subject::xid8);
-        when 'watermarks' then perform pgbaton._drop_watermarks(at, pg_snapshot_xmin(pg_current_snapshot()));
+        when 'watermarks' then perform pgbaton._task_drop_watermarks(at);
         when 'lost events' then perform pgbaton._task_restore_events();
         when 'lost turns' then perform pgbaton._restore_turns(pgbaton._row_limit_in_time(2000));
         -- Schedules, and repair after a clock change:

@@ -33,7 +33,7 @@ begin
         order by r.lo
         for update skip locked
     ));
-    perform pgbaton._repair_holds(at, v_limit);
+    perform pgbaton._repair_future_holds(null);
     update pgbaton.worker as w
     set heartbeat_at = at, started_at = least(w.started_at, at)
     where w.heartbeat_at > v_limit;

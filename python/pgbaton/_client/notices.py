@@ -1,4 +1,4 @@
-"""Logs the server's notice that schedules displace each other."""
+"""Logs the server's notices that a call has less effect than its caller may expect."""
 
 from __future__ import annotations
 
@@ -9,20 +9,23 @@ from typing import Any
 
 import psycopg
 
-log = logging.getLogger("pgbaton.schedules")
-
-SCHEDULE_CALLS = frozenset({"create_schedule", "declare_schedule"})
-_CONFLICT = "01B02"
+CALLS = frozenset({"create_schedule", "declare_schedule", "pause_tenant", "set_tenant_limits"})
+SCHEDULE_CONFLICT = "01B02"
+NO_TENANT = "01B03"
+"""A tenant's pause or limit misses jobs, because they have no tenant."""
+_LOGGERS: dict[str | None, logging.Logger] = {
+    SCHEDULE_CONFLICT: logging.getLogger("pgbaton.schedules"),
+    NO_TENANT: logging.getLogger("pgbaton"),
+}
 
 
 @contextmanager
-def conflicts_logged(
-    connection: psycopg.BaseConnection[Any], logged: set[str | None]
-) -> Iterator[None]:
-    """Logs each conflict that is not yet in `logged`, since declarations are repeated."""
+def logged_once(connection: psycopg.BaseConnection[Any], logged: set[str | None]) -> Iterator[None]:
+    """Logs each notice that is not yet in `logged`, since declarations are repeated."""
 
     def on_notice(notice: psycopg.errors.Diagnostic) -> None:
-        if notice.sqlstate == _CONFLICT and notice.message_primary not in logged:
+        log = _LOGGERS.get(notice.sqlstate)
+        if log is not None and notice.message_primary not in logged:
             logged.add(notice.message_primary)
             log.warning("%s. %s", notice.message_primary, notice.message_hint)
 

@@ -67,3 +67,24 @@ def test_a_periodic_task_has_its_tenant(dsn):
     worker.run(burst=True)
     with Client(dsn) as client:
         assert client.get_job(client.run_schedule("mail/digest")).tenant == "a"
+
+
+@pytest.mark.parametrize(
+    "hold",
+    [
+        lambda client, tenant: client.pause_tenant("mail", tenant, "1 hour"),
+        lambda client, tenant: client.set_tenant_limits("mail", tenant, max_running=1),
+    ],
+    ids=["pause", "limit"],
+)
+def test_a_hold_warns_if_it_misses_older_jobs(dsn, caplog, hold):
+    with Client(dsn) as client:
+        client.create_queue("mail")
+        client.enqueue_job("mail", tenant="older")
+        client.cancel_jobs(job_ids=[client.enqueue_job("mail", tenant="drained")])
+        client.set_tenant_mode("mail")
+        client.enqueue_job("mail", tenant="drained")
+        hold(client, "drained")
+        assert caplog.messages == []
+        hold(client, "older")
+        assert 'queue "mail" has jobs from before set_tenant_mode' in caplog.text

@@ -166,7 +166,7 @@ class Caller:
         self._encoder = Encoder(encode)
         self._closed = False
         self._is_checked = False
-        self._conflicts: set[str | None] = set()
+        self._notices: set[str | None] = set()
         self._pid = os.getpid()
 
     async def _rows(
@@ -220,8 +220,8 @@ class Caller:
                         return await connection.call(function, arguments, kind)
                     try:
                         with (
-                            notices.conflicts_logged(connection, self._conflicts)
-                            if function in notices.SCHEDULE_CALLS
+                            notices.logged_once(connection, self._notices)
+                            if function in notices.CALLS
                             else nullcontext()
                         ):
                             return await _execute(

@@ -15,6 +15,7 @@ from psycopg.errors import Diagnostic
 
 from pgbaton._client.aio.caller import OwnConnection
 from pgbaton._client.aio.client import AsyncClient
+from pgbaton._client.notices import NO_TENANT
 from pgbaton._connection.loss import is_connection_lost
 from pgbaton._connection.policy import (
     MAX_RETRY_DELAY,
@@ -32,8 +33,6 @@ from pgbaton._runtime.shared.log import EventLog
 from pgbaton._util.alarm import Alarm
 
 T = TypeVar("T")
-IGNORED_PAUSE = "01B03"
-"""The SQLSTATE of the warning that a handler's pause found no tenant."""
 
 
 class Database(OwnConnection):
@@ -164,7 +163,7 @@ class Database(OwnConnection):
 
     def _log_ignored_pause(self, notice: Diagnostic) -> None:
         message = f"found that {notice.message_primary}. {notice.message_hint}"
-        if notice.sqlstate == IGNORED_PAUSE and message not in self._warned:
+        if notice.sqlstate == NO_TENANT and message not in self._warned:
             self._warned.add(message)
             self._log.worker(logging.WARNING, "ignored pause", message)
 

@@ -226,3 +226,25 @@ def test_resuming_a_tenant_without_a_pause_stops_no_claim(db: Session, other: Se
     other.rows("select pgbaton.resume_tenant('q', 'b')")
     assert db.claim("q")
     other.commit()
+
+
+def test_a_clock_repair_that_skips_a_start_keeps_the_rate_exact(
+    db: Session, other: Session
+) -> None:
+    db.rows("select pgbaton.set_tenant_limits('q', 'a', null, 3, '1 h')")
+    for _ in range(3):
+        add(db)
+        assert db.claim("q")
+    add(db)
+    db.rows(
+        "update pgbaton.tenant_start set started_at = started_at + '1 day',"
+        " expires_at = expires_at + '1 day' returning 1"
+    )
+    other.begin()
+    other.rows("select from pgbaton.tenant_start where total = 2 for update")
+    db.rows("select pgbaton._repair_future_holds(null)")
+    other.commit()
+    assert db.one("select array_agg(total) from pgbaton.tenant_start where started_at < now()") == [
+        1
+    ]
+    assert not db.claim("q")
