@@ -107,6 +107,7 @@ def describe(function: Function, role: str) -> Iterator[str]:
         rows = ["| Parameter | Type | Default | Meaning |", "|---|---|---|---|"]
         for name, kind, default, _ in inputs:
             meaning = meanings.get(name) or client_meaning(function.name, name, default)
+            meaning = meaning or shared_meaning(function.name, name)
             rows.append(f"| `{name}` | {short(kind)} | {literal(default)} | {cell(meaning)} |")
         yield "\n".join(rows)
     yield f"**Returns** {result(function)}. **Role:** `{role}`."
@@ -151,6 +152,12 @@ def client_meaning(function: str, parameter: str, default: str | None) -> str:
         text = re.sub(r"[;.] [Dd]efault [^.,:;]*\.$", ".", text)
     text = re.sub(ONLY_IN_PYTHON, "", text)
     return re.sub("|".join(PYTHON_WORDS), lambda word: PYTHON_WORDS[word[0]], text)
+
+
+def shared_meaning(function: str, parameter: str) -> str:
+    """For plumbing, which has no method in the client."""
+    shared: dict[str, str] = CONTENTS["parameters"]
+    return shared.get(f"{function}.{parameter}") or shared[parameter]
 
 
 def short(kind: str) -> str:

@@ -10,7 +10,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('a job of queue "%s" has several tenants, or one with an empty name', queue.name),
-            hint = 'Pass at most one tag "tenant:NAME".';
+            hint = 'Name one tenant, which is stored as the tag "tenant:NAME", or none. In Spark, null is none.';
     end if;
 end;
 $$;
