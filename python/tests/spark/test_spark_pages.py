@@ -110,7 +110,7 @@ def test_the_examples_of_the_guide(
     processed, stream, follow = examples("docs/spark-streams.md")
     compare, inbox, by_stripe = examples("docs/spark-data-source.md")
     work_off = examples("docs/spark-process.md")[-1]
-    ended, history, rows_after, after = examples("docs/spark-runs.md")
+    ended, history, dead, rows_after, after = examples("docs/spark-runs.md")
     for queue in ("flights", "orders"):
         conn.execute("select pgbaton.create_fifo_queue(%s)", [queue])
     conn.execute("select pgbaton.create_queue('mail')")
@@ -153,6 +153,8 @@ def test_the_examples_of_the_guide(
     exec(ended, names)  # noqa: S102
     assert [row["last_error"] for row in names["failed"].collect()] == ["fog"]
     assert "\nflights 2 1 1 0:00:" in capsys.readouterr().out
+    exec(dead, names)  # noqa: S102
+    assert [row["state"] for row in names["dead_letters"].collect()] == ["failed"]
 
     conn.execute("select pgbaton.create_queue('reports')")
     names["done"] = enqueue(flights(spark), dsn, "flights", key="tailnum")
