@@ -3,7 +3,6 @@
 from collections import deque
 from itertools import product
 from random import Random
-from types import SimpleNamespace
 from typing import get_args
 
 import pytest
@@ -17,6 +16,7 @@ from pgbaton._runtime.decisions.held_jobs import (
     local_deadline,
     refusal,
 )
+from pgbaton._runtime.jobs.pauses import ClaimPauses
 from pgbaton._runtime.jobs.run import CancelReason, Handler, Run, running_job
 from pgbaton._runtime.jobs.slots import Slot
 from pgbaton._runtime.outcomes import Stopped, Unstarted
@@ -33,7 +33,8 @@ def slot_with(*runs, **fields):
 
 
 def test_a_job_that_must_not_start_goes_back_unless_it_was_cancelled():
-    covering = SimpleNamespace(cover=lambda job: True)
+    covering = ClaimPauses()
+    covering.scopes.add((None, None))  # the whole queue of run_with
     for reason, pauses, is_paused, state in product(
         [None, *get_args(CancelReason)], [None, covering], [False, True], ["claimed", "held_back"]
     ):

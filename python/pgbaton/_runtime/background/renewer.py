@@ -72,7 +72,9 @@ class Renewer:
         self._alarm.clear()
 
     def _schedule(self, lease: Lease) -> None:
-        has_key_batch = any(len(slot.runs) > 1 for slot in lease.slots)
+        has_key_batch = self._context.settings.key_batch_size > 1 and any(
+            len(slot.runs) > 1 for slot in lease.slots
+        )
         longest = timing.KEY_BATCH_RENEWAL if has_key_batch else inf
         self._alarm.set_no_later_than(self._leases.add(lease, lease.since, lease.seconds, longest))
 

@@ -37,6 +37,8 @@ class KeyAdvice:
         self._asked: set[str] = set()
 
     def note_claim(self, exchange: Exchange) -> None:
+        if len(exchange.exclusive) == len(exchange.jobs):
+            return
         for job in exchange.jobs:
             if job.singleton_key is None or job.queue in self._asked:
                 continue
@@ -100,7 +102,7 @@ class CapacityAdvice:
         self._ended = runs
         if runs and (period := self._period) is not None:
             length = time.monotonic() - period.start
-            seconds = sum(min(run.seconds, length) for run in runs)
+            seconds = sum([run.seconds if run.seconds < length else length for run in runs])
             period.in_handlers = (period.in_handlers or 0.0) + seconds
 
     def note_claim(self, exchange: Exchange, free: int, sent_at: float) -> None:

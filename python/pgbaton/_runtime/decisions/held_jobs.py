@@ -32,7 +32,8 @@ def refusal(run: Run) -> Outcome | None:
     """What to report for a job instead of starting it; None if it may start."""
     if run.is_snoozed:
         return Unstarted()
-    outcome = outcome_without_call(run)
+    if (outcome := outcome_without_call(run)) is None:
+        return None
     return Unstarted(is_counted=True) if isinstance(outcome, Released) else outcome
 
 

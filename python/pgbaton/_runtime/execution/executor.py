@@ -151,10 +151,11 @@ class Executor:
                 self.lists.note_call(run.handler, one.at - (slot.started_at or one.at))
                 if is_unexplained(outcome):
                     self.lists.followers.note_failure(run)
-            elif isinstance(outcome, Unstarted):
-                self._context.lifecycle.note_unstarted(len(slot.runs))
-            # Noted again, for a claim that was sent since the handler ended.
-            has_paused |= self._context.pauses.note(run.job, outcome)
+            if isinstance(outcome, Released):
+                if isinstance(outcome, Unstarted) and run.handler.max_size is None:
+                    self._context.lifecycle.note_unstarted(len(slot.runs))
+                # Noted again, for a claim that was sent since the handler ended.
+                has_paused |= self._context.pauses.note(run.job, outcome)
             self._settle(slot, run, outcome, one.next_has_started)
             if one.next_has_started:
                 self._note_start(slot, slot.runs[0])
@@ -195,9 +196,10 @@ class Executor:
         """Lines up jobs that were claimed ahead; in front, if their priority is higher."""
         start_by = time.monotonic() + timing.AHEAD_HOLD
         waiting, lined_up, timed = self._slots.waiting, [], []
+        is_stopping = self._stopping.is_set()
         for slot in slots:
             # After a stop they are returned as unstarted, along with the others that wait.
-            if slot.runs and (self._stopping.is_set() or self._may_start(slot)):
+            if slot.runs and (is_stopping or self._may_start(slot)):
                 run, slot.start_by = slot.runs[0], start_by
                 self.pool.prepare(run)
                 lined_up.append(slot)

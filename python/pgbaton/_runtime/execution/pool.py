@@ -26,7 +26,7 @@ from pgbaton._runtime.handlers.tracing import consumer_span
 from pgbaton._runtime.jobs.registry import REGISTRY
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.jobs.slots import Slot
-from pgbaton._runtime.outcomes import Completed, Outcome, Stopped, Unstarted, of_error
+from pgbaton._runtime.outcomes import NO_RESULT, Completed, Outcome, Stopped, Unstarted, of_error
 from pgbaton._runtime.shared.context import Context
 
 if TYPE_CHECKING:
@@ -204,7 +204,7 @@ class HandlerPool:
     def _end(self, slot: Slot, run: Run, outcome: Outcome) -> Call | None:
         """Returns the next job of the key batch, or a waiting one, if it can run right here."""
         outcome, following, now = run.conclude(outcome), run.next, time.monotonic()
-        has_paused = self._pauses.note(run.job, outcome)
+        has_paused = outcome is not NO_RESULT and self._pauses.note(run.job, outcome)
         if following is None or run.cancel_reason or not isinstance(outcome, Completed):
             REGISTRY.leave(slot)  # here, since a thread may outlive its worker
             following = None

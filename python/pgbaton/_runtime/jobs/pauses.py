@@ -24,8 +24,7 @@ class ClaimPauses:
         self.scopes: set[Scope] = set()
 
     def cover(self, job: ClaimedJob) -> bool:
-        scopes = self.scopes
-        return bool(scopes) and ((job.queue, None) in scopes or _tenant_scope(job) in scopes)
+        return (job.queue, None) in self.scopes or _tenant_scope(job) in self.scopes
 
 
 class Pauses:

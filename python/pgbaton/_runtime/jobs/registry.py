@@ -44,6 +44,8 @@ class Registry:
             return False
 
     def leave(self, slot: Slot) -> None:
+        if slot.identity not in self._slots:  # its handler's thread has usually left already
+            return
         with self._lock:
             if self._slots.get(slot.identity) is slot:
                 del self._slots[slot.identity]

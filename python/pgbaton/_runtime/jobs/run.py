@@ -225,7 +225,9 @@ class Run:
     @property
     def is_snoozed(self) -> bool:
         """Whether another job's `Snooze` has paused its tenant or queue, so it must not start."""
-        return self.pauses is not None and self.pauses.cover(self.job) and not self.cancel_reason
+        if self.pauses is None or not self.pauses.scopes:
+            return False
+        return self.pauses.cover(self.job) and not self.cancel_reason
 
     def note_progress(self, values: dict[str, Any]) -> None:
         self.progress = {**self.progress, **values}
