@@ -60,3 +60,19 @@ def test_the_event_of_a_key_that_is_still_held_is_removed(db, open_session, soun
     assert db.one("select count(*) from pgbaton.baton_release") == 0
     assert list(db.claim("q")) == [second]
     sound()
+
+
+def test_a_free_key_is_passed_on_despite_an_unrelated_commit(db, open_session, sound, level):
+    producer, worker = open_session(), open_session()
+    db.rows("select pgbaton.create_queue('q', 'fifo')")
+    db.enqueue("q", "k")
+    first = db.claim("q")
+    producer.begin()
+    second = producer.enqueue("q", "k")
+    assert db.complete(first) == ["ok"]
+    producer.commit()
+    worker.begin_with_snapshot(level)
+    db.rows("select pg_current_xact_id()")
+    assert list(worker.claim("q")) == [second]
+    worker.commit()
+    sound()

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from datetime import timedelta
 
 import pytest
+from psycopg.errors import SerializationFailure
 from psycopg.types.json import Jsonb
 from sessions import Session
 
@@ -248,3 +249,34 @@ def test_a_clock_repair_that_skips_a_start_keeps_the_rate_exact(
         1
     ]
     assert not db.claim("q")
+
+
+def test_duplicate_lanes_share_the_limit_of_their_tenant(db: Session, open_session: Open) -> None:
+    db.rows("select pgbaton.set_tenant_limits('q', 'a', 3)")
+    add(db, "b")
+    assert db.claim("q")
+    producers = [open_session() for _ in range(3)]
+    for producer in producers:
+        producer.begin()
+    for producer in producers * 5:
+        add(producer)
+    for producer in producers:
+        producer.commit()
+    add(db, "b")
+    assert len(db.claim("q", 100)) == 4
+    assert not db.claim("q")
+
+
+def test_two_first_claims_that_see_different_lanes_cannot_exceed_a_limit(
+    db: Session, other: Session
+) -> None:
+    db.rows("select pgbaton.set_tenant_limits('q', max_running => 1)")
+    for session in (db, other):
+        session.begin()
+        add(session)
+    assert db.claim("q")
+    second = other.start(CLAIM).until_blocked(db)
+    db.commit()
+    with pytest.raises(SerializationFailure):
+        second.rows()
+    other.rollback()
