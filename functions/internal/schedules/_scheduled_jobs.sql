@@ -18,11 +18,16 @@ begin
             order by s.key_position
             limit 100
         )
+    ), placed as (
+        select s.span, coalesce(sum((s.span).hi - (s.span).lo + 1) over earlier, 0)::bigint as jobs_ahead
+        from spans as s
+        window earlier as (
+            order by (s.span).slot is null, (s.span).key_position, (s.span).lo
+            rows between unbounded preceding and 1 preceding
+        )
     ), ids as (
-        select g.id, s.span from spans as s
-        cross join lateral generate_series((s.span).lo, (s.span).hi) as g (id)
-        order by (s.span).slot is null, (s.span).key_position, g.id
-        limit 100
+        select g.id, p.span from placed as p
+        cross join lateral generate_series((p.span).lo, least((p.span).hi, (p.span).lo + 99 - p.jobs_ahead)) as g (id)
     )
     select j.job, i.span, l.lane
     from ids as i
