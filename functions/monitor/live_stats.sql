@@ -22,7 +22,11 @@ begin
     end if;
     if pgbaton._has_holds() then
         v_paused_ids := array(
-            with paused as (select p.queue_id, p.tenant from pgbaton.timed_pause as p where p.ends_at > v_now)
+            with paused as (
+                select p.queue_id, p.tenant from pgbaton.timed_pause as p
+                cross join lateral pgbaton._paused_until(p.queue_id, p.tenant, v_now)
+                where p.ends_at > v_now
+            )
             select l.id from paused as p inner join pgbaton.lane as l using (queue_id, tenant)
             union
             select l.id from paused as p inner join pgbaton.lane as l using (queue_id) where p.tenant = ''

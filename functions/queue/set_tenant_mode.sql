@@ -28,6 +28,8 @@ begin
         where p.queue_id = v_queue.id and p.tenant > '' and p.ends_at > pgbaton._now();
         perform pgbaton._reopen_tenants(v_queue.id, null);
         perform pgbaton._wake_queues(array[v_queue.id]);
+    elsif enabled and not v_queue.has_tenants then  -- the pauses that _paused_until has ignored
+        delete from pgbaton.timed_pause as p where p.queue_id = v_queue.id and p.tenant > '';
     end if;
     if not enabled then
         insert into pgbaton.setting (queue_id, name, value) values (v_queue.id, 'tenant_warning', 'off')

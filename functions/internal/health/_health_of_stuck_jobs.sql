@@ -69,7 +69,10 @@ begin
     into detail
     from pgbaton.queue as q
     where q.id = any (array(
-        select p.queue_id from pgbaton.timed_pause as p where p.ends_at > v_now and p.paused_at < p.ends_at limit 1000
+        select p.queue_id from pgbaton.timed_pause as p
+        cross join lateral pgbaton._paused_until(p.queue_id, p.tenant, v_now)
+        where p.ends_at > v_now and p.paused_at < p.ends_at
+        limit 1000
     )) and (queue_ids is null or q.id = any (queue_ids));
     return next;
 end;

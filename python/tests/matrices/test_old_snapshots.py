@@ -11,6 +11,7 @@ from __future__ import annotations
 import random
 import re
 from collections.abc import Sequence
+from itertools import product
 from typing import Any, LiteralString, cast
 
 import psycopg
@@ -251,6 +252,14 @@ def test_a_sample_of_all_pairs_with_tenants(matrix: Matrix, pairs: int) -> None:
         [(f, g, mode, f"{policy} with {chance.choice(scenes)}") for f, g, mode, policy in chosen],
         "pairs with tenants",
     )
+
+
+@pytest.mark.timeout(900)
+def test_all_pairs_of_calls_that_change_tenants(matrix: Matrix) -> None:
+    scenes = ["fifo with a full tenant", "standard with a paused tenant"]
+    changes = [call for call in calls() if "tenant" in call[1]]
+    chosen = list(product(changes, changes, MODES, scenes))
+    run_cells(matrix, sampled(chosen, 12, "tenant changes"), "calls that change tenants")
 
 
 # They change the queue itself: what they lock stands before all that other calls lock.

@@ -280,3 +280,16 @@ def test_two_first_claims_that_see_different_lanes_cannot_exceed_a_limit(
     with pytest.raises(SerializationFailure):
         second.rows()
     other.rollback()
+
+
+@pytest.mark.parametrize("is_on_again", [False, True])
+def test_a_pause_that_commits_after_tenants_are_turned_off_holds_nothing(
+    db: Session, other: Session, is_on_again: bool
+) -> None:
+    job = add(db)
+    other.begin()
+    other.rows("select pgbaton.pause_tenant('q', 'a', '1 day')")
+    db.rows("select pgbaton.set_tenant_mode('q', false)")
+    other.commit()
+    db.rows("select pgbaton.set_tenant_mode('q', %s)", is_on_again)
+    assert list(db.claim("q")) == [job]
