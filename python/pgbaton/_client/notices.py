@@ -15,7 +15,7 @@ NO_TENANT = "01B03"
 """A tenant's pause or limit misses jobs, because they have no tenant."""
 _LOGGERS: dict[str | None, logging.Logger] = {
     SCHEDULE_CONFLICT: logging.getLogger("pgbaton.schedules"),
-    NO_TENANT: logging.getLogger("pgbaton"),
+    NO_TENANT: logging.getLogger("pgbaton.tenants"),
 }
 
 

@@ -10,7 +10,7 @@ from pgbaton._util.text import printable, printable_lines
 
 LOGGERS = tuple(
     f"pgbaton.{name}"
-    for name in ("django", "http", "install", "spark", "streams", "schedules", "worker")
+    for name in ("django", "http", "install", "spark", "streams", "tenants", "schedules", "worker")
 )
 
 
