@@ -11,6 +11,8 @@ import frozen
 import pytest
 from invariants import assert_sound
 
+from pgbaton import install
+
 pytestmark = pytest.mark.slow
 
 
@@ -38,29 +40,29 @@ def run_program(package, scenario, dsn):
     )
 
 
-@pytest.mark.parametrize(
-    ("version", "scenario"),
-    [
-        (version, scenario)
-        for version in (frozen.MAIN_AFTER_RELEASE, *frozen.EARLIER)
-        for scenario in SCENARIOS
-        if version != "0.1.0"  # refuses this schema; see the next test
-    ],
-)
-def test_a_program_of_an_earlier_version_works(version, scenario, tmp_path, dsn, conn):
-    # Commit 2074259 has the client and worker of 0.1.0 under the version 0.2.0.dev0.
-    package = frozen.unpack("0.1.0" if version == frozen.MAIN_AFTER_RELEASE else version, tmp_path)
-    (package / "_sql/sql/pgbaton.control").write_text(f"default_version = '{version}'\n")
+def package_numbered(release, version, folder):
+    package = frozen.unpack(release, folder)
+    frozen.edit(package / "_sql/sql/pgbaton.control", release, version)
+    return package
+
+
+@pytest.mark.parametrize("scenario", SCENARIOS)
+@pytest.mark.parametrize("release", frozen.EARLIER)
+def test_a_program_of_an_earlier_version_works(release, scenario, tmp_path, dsn, conn):
+    # 0.1.0 refuses this schema by its number alone. Under today's number it makes its calls.
+    version = install.version() if release == "0.1.0" else release
+    package = package_numbered(release, version, tmp_path)
     done = run_program(package, scenario, dsn)
     assert done.returncode == 0, done.stderr
     assert done.stdout == f"{version} {package / '__init__.py'}\n"
     assert_sound(conn)
 
 
-def test_a_program_of_0_1_needs_only_the_new_package(tmp_path, dsn, conn):
-    """The package 0.1.0 accepts databases up to 0.2, whatever they contain."""
-    refused = run_program(frozen.unpack("0.1.0", tmp_path), "calls", dsn)
-    assert "which this package, 0.1.0, does not work with" in refused.stderr
+@pytest.mark.parametrize("version", ["0.1.0"])
+def test_a_program_of_0_1_needs_only_the_new_package(version, tmp_path, dsn, conn):
+    """The client of 0.1.0 accepts databases up to one minor version above its own number."""
+    refused = run_program(package_numbered("0.1.0", version, tmp_path), "calls", dsn)
+    assert f"which this package, {version}, does not work with" in refused.stderr
 
     done = run_program(frozen.CHECKOUT / "python" / "pgbaton", "calls", dsn)
     assert done.returncode == 0, done.stderr
