@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import logging
 import threading
 from datetime import timedelta
@@ -25,8 +26,11 @@ def calls(monkeypatch: pytest.MonkeyPatch):
 
     async def noted(self, *arguments):
         exchange = await call(self, *arguments)
-        if exchange.reported or exchange.jobs:
-            made.append((len(exchange.reported), len(exchange.jobs)))
+        # Completions without a result are sent as ids, and are not listed in the answer.
+        ids = inspect.signature(call).bind(self, *arguments).arguments.get("completed_ids")
+        outcomes = len(exchange.reported) + len(ids or [])
+        if outcomes or exchange.jobs:
+            made.append((outcomes, len(exchange.jobs)))
         return exchange
 
     monkeypatch.setattr(AsyncClient, "report_and_claim", noted)
@@ -68,6 +72,7 @@ def test_one_call_refills_several_slots(dsn: str, client: Client, calls) -> None
     assert runs_of(client, ids) == [1] * 12
     # A barrier lets them go at once, but nobody promises that they end within 3 ms.
     assert [call for call in calls if call[0] == 0] == [(0, 4)]
+    assert sum(outcomes for outcomes, _ in calls) == 12
 
 
 def test_a_worker_with_an_empty_queue_reports_at_once(dsn: str, client: Client, calls) -> None:
