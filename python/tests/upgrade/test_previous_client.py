@@ -58,7 +58,7 @@ def test_a_program_of_an_earlier_version_works(release, scenario, tmp_path, dsn,
     assert_sound(conn)
 
 
-@pytest.mark.parametrize("version", ["0.1.0"])
+@pytest.mark.parametrize("version", ["0.1.0", frozen.MAIN_AFTER_RELEASE])
 def test_a_program_of_0_1_needs_only_the_new_package(version, tmp_path, dsn, conn):
     """The client of 0.1.0 accepts databases up to one minor version above its own number."""
     refused = run_program(package_numbered("0.1.0", version, tmp_path), "calls", dsn)
