@@ -115,8 +115,9 @@ class Worker:
             and take one unit of capacity, which they give up after a second. Default 1.
         max_jobs (int): after claiming this many jobs, finish them and end the run with
             `needs_restart` set. Default unlimited.
-        max_memory (int): the same when the process has more bytes of resident memory (Linux); a
-            handler's process above it is replaced. Default unlimited.
+        max_memory (int): claim nothing while the process has more bytes of resident memory (Linux),
+            and end the run likewise if it still has once its jobs have finished. A handler's
+            process above it is replaced. Default unlimited.
         max_hung_threads (int): how many handlers that outlive their timeout or lease are replaced;
             with one more, /healthz fails. Default: the capacity.
         claim_ahead (int): the most jobs that wait in the worker for a slot, while there is a

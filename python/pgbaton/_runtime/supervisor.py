@@ -48,7 +48,7 @@ class Supervisor:
     def stop(self, now: bool) -> None:
         """Requests a stop. Safe from any thread."""
         self._is_stopped = True
-        self.lifecycle.may_start_ahead = False
+        self.lifecycle.is_stop_requested = True
         post(self.loop, self.lifecycle.request_stop, now)
 
     async def run(self, health: str | None) -> Counts:
@@ -143,19 +143,23 @@ class Supervisor:
                 self.lifecycle.stop()
 
     async def _explain_late_restart(self) -> None:
-        """Logs once which job the restart waits for: the one that has run longest."""
-        while await self.lifecycle.at_bound.wait():
-            if await wait_for_event(self.lifecycle.stopping, timing.LATE_RESTART):
+        """Logs which job a restart waits for: the one that has run longest, and each only once."""
+        lifecycle, log, named = self.lifecycle, self.consumers[0].context.log, None
+        while await lifecycle.at_bound.wait():
+            if await wait_for_event(lifecycle.within_bounds, timing.LATE_RESTART):
+                continue
+            if lifecycle.stopping.is_set():
                 return
-            if self.lifecycle.at_bound.is_set():
-                break
-        awaited = [slot for one in self.consumers for slot in one.context.slots.awaited()]
-        if slot := min(awaited, key=lambda slot: slot.claimed_at, default=None):
-            message = (
-                "delays the restart for max_jobs or max_memory: the worker claims nothing until"
-                f" its running jobs have ended ({len(awaited)} now)"
-            )
-            self.consumers[0].context.log.job(logging.WARNING, "restart", slot.runs[0].job, message)
+            awaited = [slot for one in self.consumers for slot in one.context.slots.awaited()]
+            slot = min(awaited, key=lambda slot: slot.claimed_at, default=None)
+            if slot is not None and slot is not named:
+                named = slot
+                message = (
+                    "delays the restart for max_jobs or max_memory: at its limit, the worker"
+                    f" claims nothing until its running jobs have ended ({len(awaited)} now)"
+                )
+                log.job(logging.WARNING, "restart", slot.runs[0].job, message)
+            await lifecycle.within_bounds.wait()
 
     def _on_loop_error(self, loop: asyncio.AbstractEventLoop, details: dict[str, Any]) -> None:
         """A callback that raised may have left a slot occupied forever."""

@@ -73,6 +73,10 @@ GRACE = 2.0
 """For each step of a shutdown, so that no stuck handler or call keeps the worker from ending."""
 LATE_RESTART = 5.0
 """A job that delays a restart for this long is logged, since nothing is claimed meanwhile."""
+MEMORY_POLL = 0.1
+"""Between looks at the memory above max_memory: a handler may free some long before it ends."""
+MEMORY_LOG_INTERVAL = 60.0
+"""At most one peak above max_memory is logged in this time, since every job may cause one."""
 CHILD_EXIT_TIMEOUT = 5.0
 """An idle handler process gets this long to run its exit handlers before it is killed."""
 RESTART_THREAD_TIMEOUT = 5.0

@@ -30,7 +30,7 @@ def while_full(
     Args:
         free: free slots; negative while it holds more jobs than it has slots.
         waiting: jobs that wait for a slot.
-        may_start: false once it is stopping or over max_memory.
+        may_start: false while it is stopping or over max_memory.
         is_urgent: an outcome asks for a pause, which other workers should learn of at once.
         wants_more: the waiting jobs are running out, and the server has more.
     """
@@ -51,7 +51,7 @@ class Situation:
     """Free slots; negative while jobs wait for one."""
     batch_size: int
     may_claim: bool
-    """False once the worker is stopping, or has reached max_jobs or max_memory."""
+    """False while the worker is stopping, at max_jobs or over max_memory."""
     has_queues: bool
     """Some queue is not suspended, and has a handler that takes jobs now."""
     is_probing: bool

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 
 from pgbaton._runtime import timing
 from pgbaton._runtime.settings import Settings
@@ -18,18 +19,26 @@ class Lifecycle:
         self.stopping = asyncio.Event()
         self.stopping_now = asyncio.Event()
         self.at_bound = asyncio.Event()
-        """Set while max_jobs or max_memory is reached. Nothing is claimed then."""
+        """Set at max_jobs, above max_memory and after `retire`. Nothing is claimed then."""
+        self.within_bounds = asyncio.Event()
+        """The opposite of `at_bound`."""
+        self.within_bounds.set()
         self.is_over_memory = False
-        self.may_start_ahead = True
-        """Cleared from any thread, since handlers start waiting jobs without the control thread."""
+        self.is_stop_requested = False
+        """Set from any thread, since handlers start waiting jobs without the control thread."""
         self.refused_queues: set[str] = set()
         """Queues whose first claim failed with a configuration error."""
         self._settings = settings
+        self._log = EventLog(settings.worker_id)
         self._is_asked = False
+        self._is_retired = False
         self._has_claimed = False
         self._jobs_left = settings.max_jobs
         self._fetchers: set[asyncio.Event] = set()
         self._drained: set[asyncio.Event] = set()
+        self._memory_timer: asyncio.TimerHandle | None = None
+        self._is_peak_logged = False
+        self._log_peaks_from = 0.0
 
     @property
     def grace_period(self) -> float:
@@ -40,6 +49,10 @@ class Lifecycle:
     @property
     def may_claim(self) -> bool:
         return self.allowance(1) > 0
+
+    @property
+    def may_start_ahead(self) -> bool:
+        return not (self.is_stop_requested or self.is_over_memory)
 
     def add_fetcher(self) -> asyncio.Event:
         self._fetchers.add(wake := asyncio.Event())
@@ -53,7 +66,7 @@ class Lifecycle:
         self.stop()
 
     def stop(self) -> None:
-        self.may_start_ahead = False
+        self.is_stop_requested = True
         self.stopping.set()
         self._wake_all()
 
@@ -78,24 +91,29 @@ class Lifecycle:
         self._has_claimed = True
         if self._jobs_left is not None:
             self._jobs_left -= jobs
-            if self._jobs_left <= 0:
-                self.retire(f"has claimed {self._settings.max_jobs} jobs")
+            if self._jobs_left <= 0 < self._jobs_left + jobs:
+                self._log_exit(f"has claimed {self._settings.max_jobs} jobs")
+                self._update_bound()
 
     def note_unstarted(self, jobs: int) -> None:
         """Jobs that go back do not count towards max_jobs."""
         if self._jobs_left is not None:
             self._jobs_left += jobs
-            if self.at_bound.is_set() and self._jobs_left > 0 and not self.is_over_memory:
-                self.at_bound.clear()
-                self._wake_all()
+            self._update_bound()
 
     def check_memory(self) -> None:
         """Only after the first claim, so that a limit that is too low cannot stop all work."""
         bound = self._settings.max_memory
-        if bound is not None and self._has_claimed and (used := resident_memory()) > bound:
-            self.may_start_ahead = False
-            self.is_over_memory = True
-            self.retire(f"uses {used} bytes of memory")
+        if bound is None or not self._has_claimed:
+            return
+        used = resident_memory()  # 0 if it cannot be read, which says nothing
+        if used and (used > bound) != self.is_over_memory and not self.stopping.is_set():
+            self.is_over_memory = used > bound
+            self._update_bound()
+            self._log_memory(used)
+        if self.is_over_memory and self._memory_timer is None:
+            loop = asyncio.get_running_loop()
+            self._memory_timer = loop.call_later(timing.MEMORY_POLL, self._check_memory_again)
 
     def warn_of_low_memory_limit(self) -> None:
         bound = self._settings.max_memory
@@ -104,7 +122,7 @@ class Lifecycle:
                 f"uses {used} bytes of memory at its start, more than its max_memory of {bound},"
                 " so it will restart after each claim. Raise max_memory"
             )
-            EventLog(self._settings.worker_id).worker(logging.WARNING, "low limit", message)
+            self._log.worker(logging.WARNING, "low limit", message)
 
     def note_reported(self, fetcher: asyncio.Event) -> None:
         """In a burst, wakes the other fetchers, since these jobs may have enqueued more."""
@@ -117,16 +135,57 @@ class Lifecycle:
         """Waits until the fetcher is woken. The last one to come here stops the worker."""
         self._drained.add(fetcher)
         if self._drained == self._fetchers:
+            if self.is_over_memory and not self._is_peak_logged:
+                self._log_peak(resident_memory())
             self.stop()
         await fetcher.wait()
         self._drained.discard(fetcher)
 
     def retire(self, reason: str) -> None:
-        if not self.at_bound.is_set():
+        """Ends the run once its jobs have finished. Nothing takes that back."""
+        if not self._is_retired:
+            self._is_retired = True
+            self._log_exit(reason)
+            self._update_bound()
+
+    def _update_bound(self) -> None:
+        """Once the worker is stopping, `at_bound` keeps saying whether a restart is due."""
+        is_used_up = self._jobs_left is not None and self._jobs_left <= 0
+        is_at_bound = self._is_retired or is_used_up or self.is_over_memory
+        if is_at_bound == self.at_bound.is_set() or self.stopping.is_set():
+            return
+        if is_at_bound:
             self.at_bound.set()
-            message = f"{reason}: exiting after its running jobs finish"
-            EventLog(self._settings.worker_id).worker(logging.INFO, "restart", message)
-            self._wake_all()
+            self.within_bounds.clear()
+        else:
+            self.at_bound.clear()
+            self.within_bounds.set()
+            self._drained.clear()  # each must claim again before it counts as drained
+        self._wake_all()
+
+    def _check_memory_again(self) -> None:
+        self._memory_timer = None
+        self.check_memory()
+
+    def _log_memory(self, used: int) -> None:
+        """Logs the start and end of a peak, unless it follows soon after one that was logged."""
+        if self.is_over_memory:
+            if time.monotonic() >= self._log_peaks_from:
+                self._log_peak(used)
+        elif self._is_peak_logged:
+            self._is_peak_logged = False
+            if not self.at_bound.is_set():
+                message = f"is back at {used} bytes of memory: claiming again"
+                self._log.worker(logging.INFO, "resumed", message)
+
+    def _log_peak(self, used: int) -> None:
+        self._is_peak_logged = True
+        self._log_peaks_from = time.monotonic() + timing.MEMORY_LOG_INTERVAL
+        self._log_exit(f"uses {used} bytes of memory", ", unless it gets back under max_memory")
+
+    def _log_exit(self, reason: str, condition: str = "") -> None:
+        message = f"{reason}: exiting after its running jobs finish{condition}"
+        self._log.worker(logging.INFO, "restart", message)
 
     def _wake_all(self) -> None:
         for fetcher in self._fetchers:
