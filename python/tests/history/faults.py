@@ -7,6 +7,7 @@ text must be there exactly once, else planting fails: a fault is never planted i
 from __future__ import annotations
 
 import re
+from contextlib import contextmanager
 from dataclasses import dataclass
 
 from pgbaton import _assemble
@@ -34,13 +35,26 @@ class Fault:
             raise ValueError(f"{self.name}: there is no function {self.function}")
         start = script.index(head)
         end = script.index("\n$$;\n", start)
-        body = script[start:end]
+        return script[:start] + self.changed(script[start:end]) + script[end:]
+
+    @contextmanager
+    def planted_in(self, conn):
+        """Changes the installed function for a while, which is much cheaper than an install."""
+        query = "select pg_get_functiondef(%s::regproc)"
+        [(sound,)] = conn.execute(query, [f"pgbaton.{self.function}"])
+        conn.execute(self.changed(sound))
+        try:
+            yield
+        finally:
+            conn.execute(sound)
+
+    def changed(self, body: str) -> str:
         for old, new in self.changes:
             found = len(re.findall(pattern_of(old), body))
             if found != 1:
                 raise ValueError(f"{self.name}: {self.function} has {found} times: {old}")
             body = re.sub(pattern_of(old), lambda _, new=new: new, body)
-        return script[:start] + body + script[end:]
+        return body
 
 
 def pattern_of(text: str) -> str:
@@ -155,6 +169,24 @@ FAULTS = [
         "_lock_key",
         (("pgbaton._lock_keys(queue_id, array[singleton_key])", "false"),),
         "order_is_that_of_commits",
+    ),
+    Fault(
+        "producers of a key do not wait for each other on the fast path",
+        "_add_job_fast",
+        (
+            (
+                "do update set queue_id = excluded.queue_id"
+                " where not pgbaton._await_unseen_key(l.queue_id, l.singleton_key)",
+                "do nothing",
+            ),
+        ),
+        "order_is_that_of_commits_on_a_known_key",
+    ),
+    Fault(
+        "the fast path of enqueue overtakes the waiting jobs of a key without a holder",
+        "_add_job_fast",
+        (("and s.state = 'waiting'", "and false"),),
+        "a_new_job_does_not_pass_a_head_without_the_baton",
     ),
     Fault(
         "an idle key is decided while its producer is open",

@@ -74,6 +74,31 @@ def order_is_that_of_commits(open_session: Open) -> None:
         db.complete(claimed)
 
 
+def order_is_that_of_commits_on_a_known_key(open_session: Open) -> None:
+    """The lane and the key's lock row exist, so both producers take the fast path."""
+    db, one, two = open_session(), open_session(), open_session()
+    db.rows("select pgbaton.create_fifo_queue('q')")
+    db.enqueue("q", "k")
+    one.begin()
+    one.enqueue("q", "k")
+    waiting = two.start("select pgbaton.enqueue_job('q', singleton_key => 'k')").until_blocked(one)
+    one.commit()
+    assert waiting.one()
+
+
+def a_new_job_does_not_pass_a_head_without_the_baton(open_session: Open) -> None:
+    db, other = open_session(), open_session()
+    db.rows("select pgbaton.create_fifo_queue('q')")
+    jobs = [db.enqueue("q", "k") for _ in range(2)]
+    running = db.claim("q")
+    other.begin()
+    other.rows("select pgbaton.cancel_jobs(job_ids => %s)", [jobs[1]])
+    assert db.complete(running) == ["ok"]
+    other.rollback()
+    db.enqueue("q", "k")
+    assert list(db.claim("q")) == [jobs[1]]
+
+
 def a_job_committed_late_runs(open_session: Open) -> None:
     db, producer = open_session(), open_session()
     db.rows("select pgbaton.create_fifo_queue('q')")

@@ -12,6 +12,7 @@ import scenarios
 from checker import broken_rules
 from controller import free_run
 from faults import FAULTS, Fault, sound_script
+from fence_faults import FENCE_FAULTS
 from hypothesis import HealthCheck, Phase, settings
 from machine import run_machine
 from sessions import Session
@@ -104,6 +105,8 @@ def is_caught(fault: Fault, make_database: Callable[[], str]) -> bool:
 QUICK = (
     "the token of complete_job is not checked",
     "producers of a key do not wait for each other",
+    "producers of a key do not wait for each other on the fast path",
+    "the fast path of enqueue overtakes the waiting jobs of a key without a holder",
 )
 
 
@@ -133,3 +136,4 @@ def test_planting_fails_if_the_text_is_missing() -> None:
 def test_every_fault_can_be_planted() -> None:
     script = sound_script()
     assert len({f.planted(script) for f in FAULTS}) == len(FAULTS) >= 14
+    assert len({f.planted(script) for f in FENCE_FAULTS} - {script}) == len(FENCE_FAULTS)
