@@ -18,7 +18,7 @@ begin
     select
         q.name, c.singleton_key, c.depth, h.lo, h.state, coalesce(r.retry_count, 0),
         case when c.depth > 1 or h.state in ('failed', 'retry') then
-            v_now - coalesce(h.changed_at, h.claimed_at, j.created_at)
+            v_now - coalesce(pgbaton._attempt_ended_at(h.state, h.claimed_at, h.changed_at), h.claimed_at, j.created_at)
         end,
         exists (
             select from pgbaton.paused_key as k where k.queue_id = c.queue_id and k.singleton_key = c.singleton_key

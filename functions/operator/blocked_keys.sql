@@ -18,7 +18,7 @@ begin
     return query
     select
         q.name, s.held_key, s.lo, s.state,
-        coalesce(s.changed_at, s.claimed_at, j.created_at),
+        coalesce(pgbaton._attempt_ended_at(s.state, s.claimed_at, s.changed_at), s.claimed_at, j.created_at),
         s.attempt, r.last_error, pgbaton._waiting_count(s.queue_id, s.held_key, max_spans => null),
         case when s.state in ('pending', 'retry', 'unknown_retry') then nullif(s.run_at, 'infinity') end
     from pgbaton.queue as q

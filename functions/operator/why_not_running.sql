@@ -117,7 +117,8 @@ begin
         ) then format(
             'Job %s has been claimable since %s. An idle worker of queue "%s" leaves out job type "%s": it waits up '
             'to max_wait for a list to fill, its event loop is blocked, or it has no handler for that type.',
-            job_id, greatest(v_job.run_at, v_job.created_at), v_job.queue, v_job.job_type
+            job_id, greatest(v_job.run_at, v_job.created_at, (pgbaton._live_span(job_id)).changed_at), v_job.queue,
+            v_job.job_type
         )
         else format(
             'Job %s has been claimable since %s: no worker has asked for queue "%s", job type "%s" and tags %s yet.',

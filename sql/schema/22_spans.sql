@@ -70,7 +70,9 @@ comment on column pgbaton.span.claimed_at is 'When it was last claimed; kept aft
 comment on column pgbaton.span.started_at is 'When a worker first reported that it had started.';
 comment on column pgbaton.span.run_at is
 'The earliest time at which it may run; null for immediately, infinity while it waits for other jobs.';
-comment on column pgbaton.span.changed_at is 'When its last attempt finished or it failed; null before that.';
+comment on column pgbaton.span.changed_at is
+'When its last attempt finished or it failed. Before that: when it could first have joined a list, if it got the baton
+from a job of another lane or replaced a job (see _list_start); otherwise null.';
 comment on column pgbaton.span.day is 'As job.day.';
 comment on column pgbaton.span.queue_id is 'Its queue.';
 comment on column pgbaton.span.lane_id is 'Its lane.';

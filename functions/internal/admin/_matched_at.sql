@@ -16,8 +16,8 @@ begin
         cross join lateral (select k.created_at from pgbaton.job as k where k.id = i.id offset 0) as j
         cross join lateral (
             select
-                s.queue_id, s.claimed_at, s.changed_at, s.worker_id, s.extra_attempts, s.held_key, s.position,
-                false as is_given_up
+                s.queue_id, s.claimed_at, pgbaton._attempt_ended_at(s.state, s.claimed_at, s.changed_at) as changed_at,
+                s.worker_id, s.extra_attempts, s.held_key, s.position, false as is_given_up
             from pgbaton.span as s
             where pgbaton._covers(s.lo, s.hi, i.id)
             union all

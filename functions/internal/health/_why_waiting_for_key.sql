@@ -5,7 +5,9 @@ language plpgsql volatile
 as $$
 declare
     v_holder constant pgbaton.span := pgbaton._key_holder(queue.id, job.singleton_key);
-    v_since constant timestamptz := coalesce(v_holder.changed_at, v_holder.claimed_at);
+    v_since constant timestamptz := coalesce(
+        pgbaton._attempt_ended_at(v_holder.state, v_holder.claimed_at, v_holder.changed_at), v_holder.claimed_at
+    );
 begin
     if v_holder.lo is null and pgbaton._is_at_key_limit(queue.id, coalesce(job.singleton_key, '')) then
         return format(

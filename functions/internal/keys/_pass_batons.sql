@@ -1,8 +1,9 @@
 -- Gives the baton of each key, which the caller has just released, to its next waiting job. places: the key_position at
 -- which each search starts. Never waits for a producer or another worker: a key that cannot be decided now gets an
--- event. may_be_full: see _promote.
+-- event. may_be_full and after_lane_ids: see _promote.
 create or replace function pgbaton._pass_batons(
-    queue_ids integer[], singleton_keys text[], places bigint[], may_be_full boolean default true
+    queue_ids integer[], singleton_keys text[], places bigint[], may_be_full boolean default true,
+    after_lane_ids integer[] default null
 )
 returns void
 language plpgsql volatile
@@ -13,7 +14,7 @@ declare
     v_idle_keys text[];
 begin
     -- Producers of a key are serialised, so any job that is not yet visible comes after the visible ones.
-    v_promoted := pgbaton._promote(queue_ids, singleton_keys, places, false, may_be_full);
+    v_promoted := pgbaton._promote(queue_ids, singleton_keys, places, false, may_be_full, after_lane_ids);
     if cardinality(v_promoted) = cardinality(singleton_keys) then
         return;
     elsif cardinality(v_promoted) = 0 then

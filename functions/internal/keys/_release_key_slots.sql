@@ -29,5 +29,6 @@ begin
         select from pgbaton._key_holders(k.queue_id, k.singleton_key) as o where o.slot > -100
         offset 0
     );
+    perform pgbaton._start_list_waits(spans);
 end;
 $$;

@@ -8,8 +8,9 @@ as $$
 declare
     v_queue_ids integer[];
     v_keys text[];
+    v_lane_ids integer[];
 begin
-    select array_agg(s.queue_id), array_agg(s.singleton_key) into v_queue_ids, v_keys
+    select array_agg(s.queue_id), array_agg(s.singleton_key), array_agg(s.lane_id) into v_queue_ids, v_keys, v_lane_ids
     from unnest(spans) as s
     where s.slot < -100
         and case
@@ -23,7 +24,8 @@ begin
         ));
     if v_keys is not null then
         perform pgbaton._pass_batons(
-            v_queue_ids, v_keys, array_fill(0::bigint, array[cardinality(v_keys)]), may_be_full => has_repeated
+            v_queue_ids, v_keys, array_fill(0::bigint, array[cardinality(v_keys)]), may_be_full => has_repeated,
+            after_lane_ids => v_lane_ids
         );
     end if;
 end;

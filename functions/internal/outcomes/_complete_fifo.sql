@@ -50,7 +50,7 @@ begin
         ) as g
         returning h.lo, h.hi
     ), successors as materialized (
-        select r.held_key, r.key_position, n.lo, l.address
+        select r.held_key, r.key_position, r.lane_id, n.lo, l.address
         from removed as r
         left join lateral (
             select s.ctid, s.lo from only pgbaton.span as s
@@ -69,6 +69,9 @@ begin
     ), promoted as (
         update only pgbaton.span as s
         set lease_token = null, state = 'pending', ready = s.run_at is null or s.run_at <= pgbaton._now(),
+            changed_at = coalesce(s.changed_at, case  -- as in _promote
+                when s.lane_id <> n.lane_id and (s.run_at > pgbaton._now()) is not true then pgbaton._now()
+            end),
             held_key = s.singleton_key, slot = pgbaton._slot(null, 'pending', null, 0, '', s.lo),
             position = nextval('pgbaton.position_seq')
         from successors as n
@@ -79,6 +82,7 @@ begin
         array_agg(n.held_key) filter (where n.lo is null) as idle_keys,
         array_agg(n.held_key) filter (where n.lo is not null and n.address is null) as other_keys,
         array_agg(n.key_position) filter (where n.lo is not null and n.address is null) as other_positions,
+        array_agg(n.lane_id) filter (where n.lo is not null and n.address is null) as other_lane_ids,
         array(select p.lane_id from promoted as p where p.ready) as lane_ids,
         (
             select array_agg(pgbaton._make_span(lo => h.lo, hi => h.hi, state => 'active'))
@@ -89,7 +93,8 @@ begin
 
     if v_done.other_keys is not null then
         perform pgbaton._pass_batons(
-            array_fill(v_queue_id, array[cardinality(v_done.other_keys)]), v_done.other_keys, v_done.other_positions
+            array_fill(v_queue_id, array[cardinality(v_done.other_keys)]), v_done.other_keys, v_done.other_positions,
+            after_lane_ids => v_done.other_lane_ids
         );
     end if;
     if v_done.idle_keys is not null then

@@ -1,6 +1,8 @@
 -- How long the claimable jobs of these types should stay unclaimed so that a list can fill; null if there are none.
 -- It is 0 when waiting gains nothing or has lasted max_wait: there are min_jobs, one of them is a retry, or a key has
 -- due jobs that could not join the list, which takes jobs_per_key of each key. Reads at most min_jobs claimable spans.
+-- max_wait counts from the earliest _list_start. A job that was claimed before has had its wait, so a snooze or a
+-- release does not begin another.
 create or replace function pgbaton._list_wait(
     queue pgbaton.queue, job_types text[], tags text[], min_jobs integer, jobs_per_key integer, max_wait interval
 )
@@ -19,20 +21,25 @@ begin
         v_lanes := pgbaton._open_lanes(v_lanes, tags, min_jobs);
     end if;
     select
-        sum(c.size + f.jobs) as jobs, min(greatest(j.created_at, c.run_at)) as since,
+        sum(c.size + f.jobs) as jobs,
+        min(case
+            when c.claimed_at is not null then coalesce(j.waits_since, j.created_at)
+            else pgbaton._list_start(j.created_at, j.waits_since, c.run_at, c.changed_at, c.held_key)
+        end) as since,
         bool_or(c.attempt > 0 or f.jobs >= jobs_per_key or f.has_other_type) as is_urgent
     into v_list
     from (
-        select s.lo, s.hi - s.lo + 1 as size, s.run_at, s.attempt, s.held_key
+        select s.lo, s.hi - s.lo + 1 as size, s.run_at, s.changed_at, s.claimed_at, s.attempt, s.held_key
         from unnest(v_lanes.lane_ids, v_lanes.starts) as l (id, start)
         cross join lateral (
-            select n.lo, n.hi, n.run_at, n.attempt, n.held_key from pgbaton.claimable_span as n
+            select n.lo, n.hi, n.run_at, n.changed_at, n.claimed_at, n.attempt, n.held_key
+            from pgbaton.claimable_span as n
             where n.lane_id = l.id and n.position >= l.start
             offset 0
         ) as s
         limit min_jobs
     ) as c
-    cross join lateral (select k.created_at from pgbaton.job as k where k.id = c.lo offset 0) as j
+    cross join lateral (select k.created_at, k.waits_since from pgbaton.job as k where k.id = c.lo offset 0) as j
     cross join lateral (
         select coalesce(sum(w.size), 0) as jobs, bool_or(w.lane_id <> all (v_lanes.lane_ids)) as has_other_type
         from (

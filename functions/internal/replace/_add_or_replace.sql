@@ -14,6 +14,7 @@ declare
     );
     v_inherited pgbaton.span;  -- the replaced job whose position the new one gets
     v_predecessors bigint[];
+    v_now timestamptz;
     v_run_at timestamptz;
 begin
     if v_replaced is null then
@@ -42,11 +43,23 @@ begin
         perform pgbaton._inherit_position(v_inherited, job_id, request);
         return;
     end if;
-    v_run_at := coalesce(request.due_at, pgbaton._add_interval(pgbaton._now(), request.debounce));
+    v_now := pgbaton._now();
+    v_run_at := coalesce(request.due_at, pgbaton._add_interval(v_now, request.debounce));
     perform pgbaton._add_job(
         job_id, queue, request.lane_id, case when v_predecessors is null then v_run_at else 'infinity' end,
         request.payload, request.singleton_key, request.options
     );
+    if cardinality(v_replaced) > 0 then  -- under another key, but its wait for a list goes on
+        update only pgbaton.span as s
+        set changed_at = (
+            select min(pgbaton._inherited_list_start(r::pgbaton.span, j.created_at, j.waits_since, v_now))
+            from unnest(v_replaced) as r
+            cross join lateral (
+                select k.created_at, k.waits_since from pgbaton.job as k where k.id = r.lo offset 0
+            ) as j
+        )
+        where s.lo = job_id;
+    end if;
     if v_predecessors is not null then
         perform pgbaton._add_edges(job_id, v_predecessors, 'supersede', v_run_at);
     end if;

@@ -24,7 +24,7 @@ begin
         end if;
         place := pgbaton._parse_holder_cursor('retry');
     end if;
-    -- Jobs that are delayed for another reason than a retry get a null held_key. Their changed_at is null, so they sort
+    -- Jobs that are delayed for another reason than a retry get a null held_key. Those without a changed_at sort
     -- last among the jobs that are due at the same time.
     return v_failed || array(
         select row(
