@@ -9,6 +9,7 @@ history/ on copies with a planted fault.
 
 from __future__ import annotations
 
+import json
 from collections import Counter
 from copy import deepcopy
 from dataclasses import dataclass
@@ -39,7 +40,7 @@ QUEUES = {
 FIFO = ("block", "continue")
 LINED = (*FIFO, "singleton", "stately")  # one runs at a time: its key has a baton
 LIMITED = ("short", "stately", "exclusive")  # an enqueue may be refused
-LEASE, RETRY_DELAY, MAX_ATTEMPTS = 60, 10, 2
+LEASE, RETRY_DELAY = 60, 10
 NOON = 1_900_000_000  # the clock of each example starts here, in seconds since 1970
 CLAIMABLE = ("pending", "retry", "unknown_retry")
 LEASED = ("active", "cancelling")
@@ -54,6 +55,24 @@ WORK = (
     "extend",
     "release",
     "stop_with_retry",
+)
+# What a worker reports of a job, and the states that accept it. "id" goes into completed_ids.
+ACCEPTED = {
+    "id": (*LEASED, "unknown_retry"),
+    "completed": (*LEASED, "unknown_retry"),
+    "failed": (*LEASED, "unknown_retry"),
+    "unstarted": (*LEASED, "unknown_retry"),
+    "released": LEASED,
+}
+# What random calls must reach to test a Worker's path: outcomes with their verdicts, and functions.
+PATHS_OF_A_WORKER = (
+    "id ok",
+    "id lease_lost",
+    "granted ahead",
+    "unstarted ok",
+    "_complete_claims",
+    "_complete_fifo",
+    "_lease_successors",  # only a hand-over calls it
 )
 
 
@@ -71,6 +90,7 @@ class Job:
     attempt: int = 0
     extra: int = 0
     was_claimed: bool = False
+    was_started: bool = False
     token: int | None = None
     lease_until: int | None = None
     worker: str | None = None
@@ -117,7 +137,8 @@ class Job:
 class Model:
     """The rules of the queue in plain words."""
 
-    def __init__(self) -> None:
+    def __init__(self, max_attempts: int) -> None:
+        self.max_attempts = max_attempts
         self.now = NOON
         self.jobs: dict[int, Job] = {}
         self.paused: set[tuple[str, str | None]] = set()
@@ -364,7 +385,7 @@ class Model:
         job.token = job.lease_until = None
 
     def is_spent(self, job: Job) -> bool:
-        return job.attempt >= MAX_ATTEMPTS + job.extra or (
+        return job.attempt >= self.max_attempts + job.extra or (
             job.queue == "stately" and self.is_retry_taken(job)
         )
 
@@ -388,6 +409,33 @@ class Model:
         if run_in and job.queue not in FIFO:
             self.let_go(job)
         elif not run_in:
+            self.make_ready(job)
+
+    def may_wait_in_a_worker(self, job: Job) -> bool:
+        """Whether a job that was just claimed may be granted ahead."""
+        return (
+            job.queue in ("standard", *FIFO)
+            and job.queue not in self.max_running
+            and job.attempt == 1
+            and self.max_attempts >= 3
+        )
+
+    def apply(self, job: Job, outcome: str) -> None:
+        """An accepted outcome of report_and_claim; unstarted only of a first attempt."""
+        if outcome in ("id", "completed"):
+            self.end(job, "completed")
+        elif job.state == "cancelling":
+            self.end(job, "stopped")
+        elif outcome == "failed":
+            self.fail(job, retryable=True)
+        elif outcome == "released":
+            job.attempt -= 1
+            self.give_back(job, "retry")
+        else:
+            job.attempt -= 1
+            self.lose_lease(job)
+            job.was_claimed = job.was_started or job.extra > 0
+            job.state = "retry" if job.was_claimed else "pending"
             self.make_ready(job)
 
     def recover(self, jobs: list[Job]) -> None:
@@ -490,6 +538,12 @@ key_runs = st.lists(
 ).map(lambda runs: [name for name, length in runs for _ in range(length)])
 some_jobs = st.lists(picks, min_size=1, max_size=6)
 workers = st.sampled_from(["ann", "bob"])
+# For each job of a worker in turn. "kept" is not reported; "stale" is an id under an earlier token.
+reports = st.one_of(
+    st.just(["id"]),
+    st.lists(st.sampled_from(["id", "id", "completed", "kept", "stale"]), min_size=1, max_size=4),
+    st.lists(st.sampled_from([*ACCEPTED, "kept", "stale"]), min_size=1, max_size=6),
+)
 
 
 def waits_for_producers(call: str, job: Job) -> bool:
@@ -504,12 +558,11 @@ class Machine(RuleBasedStateMachine):
 
     conn: psycopg.Connection[Any]
     other: psycopg.Connection[Any]
-    calls = 0
+    seen: Counter[str]  # what the answers of report_and_claim have shown
 
     # What the rules share -------------------------------------------------------------------------
 
     def rows(self, query: LiteralString, *args: Any) -> list[tuple[Any, ...]]:
-        type(self).calls += 1
         try:
             found = self.conn.execute(query, args).fetchall()
         except psycopg.Error as error:
@@ -567,8 +620,11 @@ class Machine(RuleBasedStateMachine):
 
     # Producers ------------------------------------------------------------------------------------
 
-    @initialize(queues=st.lists(st.sampled_from([*QUEUES]), min_size=1, max_size=3, unique=True))
-    def begin(self, queues: list[str]) -> None:
+    @initialize(
+        queues=st.lists(st.sampled_from([*QUEUES]), min_size=1, max_size=3, unique=True),
+        max_attempts=st.sampled_from([2, 3]),  # jobs are granted ahead only from 3
+    )
+    def begin(self, queues: list[str], max_attempts: int) -> None:
         # Few queues and keys, so that what happens in them meets.
         self.queues = queues
         self.conn.rollback()
@@ -583,9 +639,9 @@ class Machine(RuleBasedStateMachine):
                 " %s::text::pgbaton.on_exhausted, max_attempts => %s,"
                 " retry_delay => make_interval(secs => %s), retry_backoff => false,"
                 " lease => make_interval(secs => %s))",
-                [name, policy, on_exhausted, MAX_ATTEMPTS, RETRY_DELAY, LEASE],
+                [name, policy, on_exhausted, max_attempts, RETRY_DELAY, LEASE],
             )
-        self.model = Model()
+        self.model = Model(max_attempts)
         self.tokens: list[int] = []
 
     def queue(self, which: int) -> str:
@@ -769,13 +825,24 @@ class Machine(RuleBasedStateMachine):
             queues,
             size,
         )
+        self.check_claim(rows, worker, queues, size)
+
+    def check_claim(
+        self,
+        rows: list[tuple[Any, ...]],
+        worker: str,
+        queues: list[str] | None,
+        size: int,
+        ahead: int = 0,
+    ) -> None:
         self.tend()
         open_to_all = [
             j for j in self.model.jobs.values() if j.ready and (queues is None or j.queue in queues)
         ]
         claimed = [self.model.jobs[row[0]] for row in rows]
         open_to_all = self.without_other_cohorts(open_to_all, worker, claimed)
-        assert len(claimed) == min(size, self.model.startable(open_to_all))
+        startable = self.model.startable(open_to_all)
+        assert min(size, startable) <= len(claimed) <= min(size + ahead, startable)
         assert {j.id for j in claimed} <= {j.id for j in open_to_all}
         self.check_order(claimed, open_to_all)
         for job, (_, attempt, key, token) in zip(claimed, rows, strict=True):
@@ -785,6 +852,85 @@ class Machine(RuleBasedStateMachine):
             assert (job.attempt, job.key) == (attempt, key)
         assert len({row[3] for row in rows}) <= 1
         self.tokens += sorted({row[3] for row in rows})
+        assert all(self.model.may_wait_in_a_worker(job) for job in claimed[size:])
+
+    @rule(
+        worker=workers,
+        which=st.one_of(st.none(), picks),
+        backlog=st.one_of(st.none(), key_runs),
+        size=st.sampled_from([0, 1, 3, 10, 10]),
+        ahead=st.sampled_from([0, 0, 1, 3]),
+        turns=st.lists(reports, min_size=2, max_size=4),
+    )
+    def run_worker(
+        self,
+        worker: str,
+        which: int | None,
+        backlog: list[str] | None,
+        size: int,
+        ahead: int,
+        turns: list[list[str]],
+    ) -> None:
+        """As a Worker: each call reports on the jobs of its earlier claims, and claims more."""
+        if backlog:
+            self.enqueue_jobs(which or 0, backlog)
+        queues = None if which is None else [self.queue(which)]
+        for kinds in turns:
+            self.report_and_claim(self.outcomes_of(worker, kinds), worker, queues, size, ahead)
+            self.the_database_is_as_the_model()
+
+    def outcomes_of(self, worker: str, kinds: list[str]) -> list[tuple[Job, int, str]]:
+        """Jobs with a token and an outcome, including those that the worker has lost."""
+        ours = [j for j in self.model.jobs.values() if j.worker == worker and j.token]
+        outcomes = []
+        for n, job in enumerate(ours):
+            kind, token = kinds[n % len(kinds)], job.token
+            if kind == "stale":
+                kind, token = "id", self.tokens[self.tokens.index(token) - 1]
+            elif kind == "unstarted" and (job.attempt > 1 or job.queue not in ("standard", *FIFO)):
+                kind = "released"
+            if kind != "kept":
+                outcomes.append((job, token, kind))
+        return outcomes
+
+    def report_and_claim(
+        self,
+        outcomes: list[tuple[Job, int, str]],
+        worker: str,
+        queues: list[str] | None,
+        size: int,
+        ahead: int,
+    ) -> None:
+        fields = {"completed": {"result": 1}, "failed": {"error_message": "no"}}
+        sent = [
+            {"job_id": job.id, "lease_token": token, "outcome": kind, **fields.get(kind, {})}
+            for job, token, kind in outcomes
+            if kind != "id"
+        ]
+        rows = self.rows(
+            "select kind, verdict, id, attempt, singleton_key, lease_token"
+            " from pgbaton.report_and_claim(%s, %s, %s, batch_size => %s, claim_ahead => %s,"
+            " completed_ids => %s, completed_tokens => %s)",
+            json.dumps(sent), worker, queues and json.dumps([{"queue": q} for q in queues]),
+            size, ahead,
+            [job.id for job, _, kind in outcomes if kind == "id"],
+            [token for _, token, kind in outcomes if kind == "id"],
+        )  # fmt: skip
+        expected: dict[str, list[tuple[str, int]]] = {"reported": [], "refused": []}
+        for job, token, kind in outcomes:
+            verdict = self.model.verdict(job.id, token, ACCEPTED[kind])
+            if kind in ("id", "completed") and self.is_late(job.id, token):
+                verdict = "ok"
+            if kind != "id" or verdict != "ok":
+                expected["refused" if kind == "id" else "reported"].append((verdict, job.id))
+            if verdict == "ok":
+                self.model.apply(job, kind)
+            self.seen[f"{kind} {verdict}"] += 1
+        assert {kind: [row[1:3] for row in rows if row[0] == kind] for kind in expected} == expected
+        claimed = [row[2:] for row in rows if row[0] == "claimed"]
+        if size or claimed:  # a call that only asks ahead, and gets nothing, does no maintenance
+            self.check_claim(claimed, worker, queues, size, ahead)
+        self.seen["granted ahead"] += len(claimed[size:])
 
     def without_other_cohorts(self, ready: list[Job], worker: str, claimed: list[Job]) -> list[Job]:
         """A worker gets isolated jobs of one cohort: that which it holds, or the first it takes."""
@@ -952,7 +1098,8 @@ class Machine(RuleBasedStateMachine):
 
     def _start(self, ids: list[int], token: int, _: bool) -> None:
         query = "select verdict from pgbaton.start_jobs(%s, %s) order by ordinal"
-        self.batch(query, ids, token, LEASED, when_cancelling="cancel_requested")
+        for job in self.batch(query, ids, token, LEASED, when_cancelling="cancel_requested"):
+            job.was_started = True
 
     def _extend(self, ids: list[int], token: int, _: bool) -> None:
         query = "select verdict from pgbaton.extend_leases(%s, %s) order by ordinal"
@@ -1269,22 +1416,46 @@ class Machine(RuleBasedStateMachine):
         assert left == []
 
 
-def run_machine(conn: psycopg.Connection[Any], how: settings) -> int:
-    """Runs the machine on the database of a connection and returns how many calls it made.
+class BusyWorkerMachine(Machine):
+    """Begins with workers on a backlog, since few random calls would otherwise get that far."""
+
+    @initialize(
+        queues=st.permutations(["standard", *FIFO]),
+        backlog=key_runs,
+        turns=st.lists(reports, min_size=2, max_size=4),
+    )
+    def begin(self, queues: list[str], backlog: list[str], turns: list[list[str]]) -> None:
+        super().begin(queues, max_attempts=3)
+        standard, fifo = queues.index("standard"), queues.index("block")
+        # A claim that is not full leads to hand-overs, and a long backlog to grants ahead.
+        self.run_worker("ann", fifo, [*backlog, *"aabb"], 10, 0, [["id"], *turns])
+        self.run_worker("bob", standard, [*backlog, *"a" * 20], 1, 3, [["id"], *turns])
+
+
+def run_machine(
+    conn: psycopg.Connection[Any], how: settings, machine: type[Machine] = Machine
+) -> Counter[str]:
+    """Runs the machine on the database of a connection and returns how often it reached what.
+
+    The names are those of Machine.seen, and of the functions that its connection called.
 
     The clock of pgbaton becomes one that the machine moves.
     """
     conn.execute("""
-        create table public.clock as select clock_timestamp() as instant;
+        create table if not exists public.clock as select clock_timestamp() as instant;
         create or replace function pgbaton._now() returns timestamptz
-        language sql volatile as $$ select c.instant from public.clock as c $$
+        language sql volatile as $$ select c.instant from public.clock as c $$;
+        set track_functions = 'pl'
     """)
+    conn.execute("select pg_stat_reset()")
     info = conn.info
     with psycopg.connect(info.dsn, password=info.password, autocommit=True) as second:
 
-        class Connected(Machine):
+        class Connected(machine):
             pass
 
-        Connected.conn, Connected.other = conn, second
+        Connected.conn, Connected.other, Connected.seen = conn, second, Counter()
         run_state_machine_as_test(Connected, settings=how)
-    return Connected.calls
+    conn.execute("select pg_stat_force_next_flush()")
+    called = conn.execute("select funcname, calls from pg_stat_user_functions").fetchall()
+    return Connected.seen + Counter(dict(called))

@@ -765,7 +765,7 @@ def read_calls(files: Iterable[Path]) -> list[Call]:
     calls = []
     for file in files:
         made: dict[int, dict[str, Any]] = {}
-        for line in file.read_text().splitlines():
+        for line in file.read_text().split("\n")[:-1]:  # a running process may be in mid-line
             part = json.loads(line)
             made.setdefault(part.pop("n"), {}).update(part)
         calls += [Call(**parts) for parts in made.values()]

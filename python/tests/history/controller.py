@@ -13,13 +13,15 @@ import sys
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
+from itertools import count, islice
 from pathlib import Path
 from typing import Any
 
 import psycopg
-from checker import LIVE_AND_OPEN, History, Job, Policies, read_calls
+from checker import LIVE_AND_OPEN, NARROWED_PROCESSES, History, Job, Policies, read_calls
 from invariants import assert_sound
 from psycopg.conninfo import make_conninfo
 
@@ -27,13 +29,16 @@ from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
 
 PARTS = Path(__file__).with_name("parts.py")
+FAILED_RUNS = Path(__file__).resolve().parents[3] / "build" / "histories"
 WORKERS, PRODUCERS = 4, 3
 DRAIN_SECONDS = 60
+SEARCH_SECONDS = 120  # how long a run may go on to reach the paths that it was asked for
 # No fsync: processes are killed, the machine is not. A commit waits for its WAL to be written.
 SETTINGS = {
     "synchronous_commit": "on",
     "full_page_writes": "on",
     "log_min_messages": "error",
+    "track_functions": "pl",
     "max_pred_locks_per_transaction": "1024",  # as docs/errors.md advises for SERIALIZABLE
 }
 JOBS = """
@@ -99,10 +104,14 @@ class Controller:
         self.lives[str(number)] += 1
         self.start("worker", f"worker {number} life {self.lives[str(number)]}")
 
-    def start_all(self) -> None:
-        for number in range(WORKERS):
+    def start_all(self, with_grants: bool = True) -> None:
+        def numbers(part: str, how_many: int) -> Iterator[int]:
+            usable = (n for n in count() if with_grants or f"{part} {n}" not in NARROWED_PROCESSES)
+            return islice(usable, how_many)
+
+        for number in numbers("worker", WORKERS):
             self.start_worker(number)
-        for number in range(PRODUCERS):
+        for number in numbers("producer", PRODUCERS):
             self.start("producer", f"producer {number}")
         self.start("operator", "operator")
         self.start("keeper", "keeper")
@@ -194,6 +203,27 @@ class Controller:
                 continue  # the server is still coming up from the last crash
             self.crashes[act.__name__] += 1
 
+    def go_on_until_reached(self, paths: tuple[str, ...]) -> None:
+        """Which paths a run reaches in its time depends on the load of the machine."""
+        give_up = time.time() + SEARCH_SECONDS
+        with self.connect_after_recovery() as conn:
+            while missing := set(paths) - self.reached(conn):
+                assert time.time() < give_up, f"the run never reached {sorted(missing)}"
+                self.check_alive()
+                time.sleep(1)
+
+    def reached(self, conn: psycopg.Connection[Any]) -> set[str]:
+        """The functions called since the last crash, and what report_and_claim has answered."""
+        found = {name for (name,) in conn.execute("select funcname from pg_stat_user_functions")}
+        for call in read_calls(self.folder.glob("worker*.jsonl")):
+            if call.end is None or call.error:
+                continue
+            if "outcome" in call.args:
+                found |= {f"{call.args['outcome']} {verdict}" for _, verdict in call.result}
+            elif "ahead" in call.args and len(call.result) > call.args["size"]:
+                found.add("granted ahead")
+        return found
+
     def drain(self) -> None:
         """Producers and the operator stop; workers go on until nothing is left that can run."""
         (self.folder / "stop").touch()
@@ -215,7 +245,7 @@ class Controller:
         """What the upkeep goes by, beside the history: to find out why jobs are left."""
         row = conn.execute(UPKEEP).fetchone()
         (self.folder / "left.json").write_text(json.dumps(row, indent=1))
-        print(json.dumps(row))  # a test deletes the folder, but shows this if it fails
+        print(json.dumps(row))  # a failed test shows this
 
     @staticmethod
     def is_work_left(conn: psycopg.Connection[Any]) -> bool:
@@ -264,12 +294,16 @@ def free_run(
     level: str | None = None,
     with_crashes: bool = True,
     with_tenants: bool = False,
+    with_grants: bool = True,
+    must_reach: tuple[str, ...] = (),
     keep: Path | None = None,
     install_into: Callable[[str], None] = lambda dsn: install(dsn),
 ) -> Run:
     """Runs everything for so many seconds and a drain. The server is gone afterwards.
 
     level: the isolation level of all transactions; None is of each by chance.
+    with_grants: some processes are restricted to queues. Any grant turns most fast paths off.
+    must_reach: the run goes on until Controller.reached has these.
     """
     with (
         tempfile.TemporaryDirectory(prefix="pgbaton-history-") as place,
@@ -279,17 +313,19 @@ def free_run(
         controller = Controller(server, folder, seed, level)
         try:
             install_into(make_conninfo(server.dsn()))
-            make_queues(server.dsn())
+            make_queues(server.dsn(), with_grants)
             if with_tenants:
                 add_tenants(server.dsn())
                 (folder / "tenants").touch()
             controller.tell_where()
-            controller.start_all()
+            controller.start_all(with_grants)
             until = time.time() + seconds
             if with_crashes:
                 controller.inject(until)
             else:
                 time.sleep(seconds)
+            if must_reach:
+                controller.go_on_until_reached(must_reach)
             controller.drain()
             return controller.result()
         finally:
@@ -297,6 +333,19 @@ def free_run(
             if keep:
                 shutil.copytree(folder, keep, dirs_exist_ok=True)
                 shutil.copy(server.home / "server.log", keep)
+
+
+@contextmanager
+def kept_on_failure(seed: int, home: Path = FAILED_RUNS) -> Iterator[Path]:
+    """A folder for the history of a run. It stays if the block fails, and the error names it."""
+    home.mkdir(parents=True, exist_ok=True)
+    folder = Path(tempfile.mkdtemp(prefix=f"seed-{seed}-", dir=home))
+    try:
+        yield folder
+    except BaseException as error:  # pytest's time limit is no Exception
+        error.add_note(f"PGBATON_SEED={seed}; the history is kept in {folder}")
+        raise
+    shutil.rmtree(folder)
 
 
 def kept_history(folder: Path) -> History:
@@ -311,7 +360,7 @@ def add_tenants(dsn: str) -> None:
         conn.execute("select pgbaton.set_tenant_limits('gate', null, 3, 8, '0.5 s')")
 
 
-def make_queues(dsn: str) -> None:
+def make_queues(dsn: str, with_grants: bool = True) -> None:
     with psycopg.connect(dsn, autocommit=True) as conn:
         for queue, policy, on_exhausted in (
             ("block", "fifo", "block"),
@@ -336,6 +385,8 @@ def make_queues(dsn: str) -> None:
             "select pgbaton.set_queue_limits("
             "'shared', key_limit => 2, key_rate_count => 5, key_rate_interval => '0.5 s')"
         )
+        if not with_grants:
+            return
         conn.execute("create role narrowed login in role pgbaton_producer, pgbaton_worker")
         conn.execute("grant pgbaton_monitor to narrowed")
         conn.execute(

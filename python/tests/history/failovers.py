@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import tempfile
+import shutil
 import time
 from dataclasses import dataclass, replace
-from pathlib import Path
 
 import psycopg
 from checker import History
@@ -64,16 +63,13 @@ def wait_for_work(controller, spans):
             wait_until(lambda more=more: finished() >= before + more + 50, "jobs to finish")
 
 
-def run_with_failover(seed, *, synchronous, spans):
+def run_with_failover(seed, folder, *, synchronous, spans):
     """Returns all that the processes saw, and what the standby missed of it, if anything."""
-    with (
-        tempfile.TemporaryDirectory(prefix="pgbaton-history-") as place,
-        temporary_server(settings=SETTINGS | PRIMARY) as primary,
-    ):
+    with temporary_server(settings=SETTINGS | PRIMARY) as primary:
         install(primary.dsn())
         make_queues(primary.dsn())
         with standby_of(primary, synchronous=synchronous) as standby:
-            controller = Controller(primary, Path(place), seed, None)
+            controller = Controller(primary, folder, seed, None)
             try:
                 controller.tell_where()
                 controller.start_all()
@@ -98,3 +94,4 @@ def run_with_failover(seed, *, synchronous, spans):
                 return controller.result().history, loss
             finally:
                 controller.stop()
+                shutil.copy(controller.server.home / "server.log", folder)

@@ -1,5 +1,7 @@
 """A planted fault in each check of a lease token. `net` is a case of test_fences.py."""
 
+from dataclasses import replace
+
 from faults import Fault
 
 OWN_CHECK = "and s.lease_token is not distinct from {}.lease_token"
@@ -173,4 +175,12 @@ FENCE_FAULTS = [
         fault(call, "any token", f"isolated / {call}", f"s.lease_token = {call}.lease_token")
         for call in ("claimed_jobs", "isolate_jobs", "isolated_jobs")
     ),
+]
+
+# The model and the random runs must also notice those on the path of a Worker.
+WORKER_FAULTS = [
+    replace(f, name=f"{f.name} ({net})", net=net)
+    for f in FENCE_FAULTS
+    if f.name in [f"_complete_{path}: any token" for path in ("claims", "fifo", "holders")]
+    for net in ("machine of busy workers", "free_run without grants")
 ]

@@ -2,20 +2,22 @@
 
 The seed decides every random choice of every process (each has a generator of its own). What comes
 of the choices depends on the answers, and on how the processes meet: the same seed gives a similar
-run, not the same history. So keep the history of a failure with --keep; --check looks at it again.
+run, not the same history. So the history of a failure stays in build/histories, and --check looks
+at it again.
 """
 
 from __future__ import annotations
 
 import argparse
 import random
+import shutil
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "helpers"))
 
 from checker import History, broken_rules
-from controller import free_run, kept_history
+from controller import free_run, kept_history, kept_on_failure
 
 
 def report(history: History) -> str:
@@ -31,16 +33,30 @@ def main() -> int:
     options.add_argument("--seconds", type=float, default=60, help="how long producers run")
     options.add_argument("--seed", type=int, default=random.randrange(10**6))
     options.add_argument("--level", help="the isolation level of all transactions")
-    options.add_argument("--keep", type=Path, help="copy the history to this folder")
+    options.add_argument("--keep", type=Path, help="copy the history here, even if it passes")
+    options.add_argument("--no-grants", action="store_true", help="let the fast paths apply")
     options.add_argument("--check", type=Path, help="run nothing, check the history of a folder")
     chosen = options.parse_args()
     if chosen.check:
         return say(kept_history(chosen.check))
     print(f"seed {chosen.seed}", flush=True)
-    done = free_run(chosen.seconds, chosen.seed, level=chosen.level, keep=chosen.keep)
-    print(f"crashes: {dict(done.crashes)}")
-    print(done.deadlocks, end="")
-    return say(done.history)
+    with kept_on_failure(chosen.seed) as folder:
+        try:
+            done = free_run(
+                chosen.seconds,
+                chosen.seed,
+                level=chosen.level,
+                with_grants=not chosen.no_grants,
+                keep=folder,
+            )
+        finally:
+            if chosen.keep:
+                shutil.copytree(folder, chosen.keep, dirs_exist_ok=True)
+        print(f"crashes: {dict(done.crashes)}")
+        print(done.deadlocks, end="")
+        if say(done.history):
+            sys.exit(f"the history is kept in {folder}")
+    return 0
 
 
 def say(history: History) -> int:

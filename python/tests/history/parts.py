@@ -194,6 +194,8 @@ class Worker:
         self.finish_late()
         if self.dice.random() < 0.2 and self.work_key_batches():
             return True
+        if self.dice.random() < 0.3 and self.work_as_a_worker():
+            return True
         rows = self.claim([], None)
         if not rows:
             return False
@@ -227,6 +229,36 @@ class Worker:
             [self.name, queues, size, lease],
             args,
         )
+
+    def work_as_a_worker(self):
+        """As pgbaton's Worker: each call reports jobs of several claims, and claims. False if idle.
+
+        A job that it gets a second time is first reported under its earlier token.
+        """
+        queues = self.dice.choice([list(self.queues), ["standard"], ["block"], ["block"]])
+        size, ahead = self.dice.choice([(10, 0), (40, 0), (1, 2), (3, 10), (0, 2)])
+        args = {"queues": queues, "size": size, "ahead": ahead}
+        kinds = self.dice.choice([["id"], ["id"] * 6 + ["completed", "failed", "released", "kept"]])
+        outcomes, held, earlier = {}, {}, {}
+        for _ in range(self.dice.randint(2, 6)):
+            rows = self.caller.report_and_claim(outcomes, 3.0, args)
+            held |= {row[0]: row[4] for row in rows}
+            granted_ahead = {row[0] for row in rows[size:]}
+            outcomes = {}
+            for job in list(held):
+                kind = self.dice.choice(kinds)
+                if job in granted_ahead and self.dice.random() < 0.3:
+                    kind = "unstarted"
+                if job in earlier:
+                    outcomes[job] = earlier.pop(job), "id"
+                elif kind != "kept":
+                    earlier[job] = held.pop(job)
+                    outcomes[job] = earlier[job], kind
+            if not outcomes and not held:
+                return bool(earlier)
+        outcomes |= {job: (token, "id") for job, token in held.items()}
+        self.caller.report_and_claim(outcomes, 3.0, {**args, "size": 0, "ahead": 0})
+        return True
 
     def work_key_batches(self):
         """Reports each batch in parts, and ends some early. False if it got none."""

@@ -124,10 +124,9 @@ class Caller:
     def report(self, outcomes, token):
         """One call with an outcome by job id, recorded as a call for each kind of outcome."""
         self._connected()
-        names = {"completed": "complete_jobs", "failed": "fail_jobs", "released": "release_jobs"}
         calls = {
             self.recorder.made(name, {"jobs": jobs, "token": token}, self.tx): jobs
-            for kind, name in names.items()
+            for kind, name in RECORDED_AS.items()
             if (jobs := [job for job in outcomes if outcomes[job] == kind])
         }
         sent = [
@@ -138,6 +137,54 @@ class Caller:
         rows = self._made(list(calls), query, [json.dumps(sent)])
         for number, jobs in calls.items():
             self.recorder.answered(number, [row for row in rows if row[0] in jobs])
+
+    def report_and_claim(self, outcomes, lease, args):
+        """The call of a Worker, recorded as a call for each token and outcome, and a claim.
+
+        outcomes: a token and an outcome by job id; those with `id` go into completed_ids.
+        """
+        self._connected()
+        groups = {}
+        for job, token_and_kind in outcomes.items():
+            groups.setdefault(token_and_kind, []).append(job)
+        calls = {
+            self.recorder.made(
+                RECORDED_AS[kind], {"jobs": jobs, "token": token, "outcome": kind}, self.tx
+            ): jobs
+            for (token, kind), jobs in groups.items()
+        }
+        claims = self.recorder.made("claim_job_batch", args, self.tx)
+        ids = [job for job, (_, kind) in outcomes.items() if kind == "id"]
+        fields = {"completed": {"result": 1}, "failed": {"error_message": "no"}}
+        sent = [
+            {"job_id": job, "lease_token": token, "outcome": kind, **fields.get(kind, {})}
+            for job, (token, kind) in outcomes.items()
+            if kind != "id"
+        ]
+        rows = self._made(
+            [*calls, claims],
+            "select kind, verdict, id, queue, singleton_key, attempt, lease_token,"
+            " extract(epoch from lease_until)::float8"
+            " from pgbaton.report_and_claim(%s, %s, %s, batch_size => %s, claim_ahead => %s,"
+            " lease => make_interval(secs => %s), completed_ids => %s, completed_tokens => %s)",
+            [
+                json.dumps(sent),
+                self.recorder.process,
+                json.dumps([{"queue": queue} for queue in args["queues"]]),
+                args["size"],
+                args["ahead"],
+                lease,
+                ids,
+                [outcomes[job][0] for job in ids],
+            ],
+        )
+        verdicts = dict.fromkeys(ids, "ok")
+        verdicts |= {row[2]: row[1] for row in rows if row[0] in ("reported", "refused")}
+        for number, jobs in calls.items():
+            self.recorder.answered(number, [[job, verdicts[job]] for job in jobs])
+        claimed = [row[2:] for row in rows if row[0] == "claimed"]
+        self.recorder.answered(claims, claimed)
+        return claimed
 
     def _made(self, numbers: list[int], query: LiteralString, params: Any) -> list[list[Any]]:
         conn = self._connected()
@@ -204,6 +251,14 @@ class Caller:
         return self._conn
 
 
+# The call that has the effect of an outcome of report_and_claim.
+RECORDED_AS = {
+    "id": "complete_jobs",
+    "completed": "complete_jobs",
+    "failed": "fail_jobs",
+    "released": "release_jobs",
+    "unstarted": "release_jobs",
+}
 # What is written down of an answer: nothing, the first value, else all rows.
 PLAIN = ("commit", "rollback", "enqueue_job", "enqueue_jobs", "enqueue_batch", "run_maintenance")
 SINGLE = ("fail_job", "complete_claim", "cancel_jobs", "reset_running_jobs")

@@ -4,7 +4,7 @@ import subprocess
 
 import psycopg
 import pytest
-from controller import SETTINGS, Controller, make_queues
+from controller import SETTINGS, Controller, kept_on_failure, make_queues
 from failovers import wait_for_work
 from invariants import assert_sound
 from load import wait_until
@@ -53,11 +53,11 @@ def drain(conn):
 
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("count", [2, pytest.param(12, marks=pytest.mark.proof)])
-def test_every_restored_job_runs(tmp_path, count):
-    with temporary_server(settings=SETTINGS) as server:
+def test_every_restored_job_runs(count):
+    with kept_on_failure(SEED) as folder, temporary_server(settings=SETTINGS) as server:
         install(server.dsn())
         make_queues(server.dsn())
-        controller = Controller(server, tmp_path, SEED, None)
+        controller = Controller(server, folder, SEED, None)
         try:
             controller.tell_where()
             controller.start_all()

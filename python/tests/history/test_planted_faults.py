@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any
+from functools import partial
 
 import psycopg
 import pytest
@@ -12,15 +12,16 @@ import scenarios
 from checker import broken_rules
 from controller import free_run
 from faults import FAULTS, Fault, sound_script
-from fence_faults import FENCE_FAULTS
+from fence_faults import FENCE_FAULTS, WORKER_FAULTS
 from hypothesis import HealthCheck, Phase, settings
-from machine import run_machine
+from machine import BusyWorkerMachine, Machine, run_machine
 from sessions import Session
 
 pytestmark = pytest.mark.slow
 
 
 SCENARIOS = sorted({f.net for f in FAULTS} - {"machine", "free_run"})
+MACHINES = {"machine": Machine, "machine of busy workers": BusyWorkerMachine}
 CALLS_TO_CATCH = 20_000
 # Enough for every fault to be met, and no time for making the failure short.
 SEARCH = settings(
@@ -62,9 +63,9 @@ def play(scenario: str, dsn: str) -> None:
         getattr(scenarios, scenario)(open_session)
 
 
-def search(dsn: str) -> None:
+def search(machine: str, dsn: str) -> None:
     with psycopg.connect(dsn, autocommit=True) as conn:
-        run_machine(conn, SEARCH)
+        run_machine(conn, SEARCH, MACHINES[machine])
 
 
 def is_caught_by_call(net: Callable[[str], None], dsn: str) -> bool:
@@ -75,14 +76,18 @@ def is_caught_by_call(net: Callable[[str], None], dsn: str) -> bool:
     return False
 
 
-def is_caught_by_checker(script: str) -> bool:
+def is_caught_by_checker(script: str, with_grants: bool) -> bool:
     """The search ends after a number of calls, since a busy machine makes few in each run."""
     seed = calls = 0
     while calls < CALLS_TO_CATCH:
         seed += 1
         try:
             done = free_run(
-                10, seed, with_crashes=False, install_into=lambda dsn: install_script(dsn, script)
+                10,
+                seed,
+                with_crashes=False,
+                with_grants=with_grants,
+                install_into=lambda dsn: install_script(dsn, script),
             )
         except AssertionError:
             return True  # the tables are not sound at the end
@@ -94,12 +99,11 @@ def is_caught_by_checker(script: str) -> bool:
 
 def is_caught(fault: Fault, make_database: Callable[[], str]) -> bool:
     script = fault.planted(sound_script())
-    if fault.net == "free_run":
-        return is_caught_by_checker(script)
+    if fault.net.startswith("free_run"):
+        return is_caught_by_checker(script, with_grants=fault.net == "free_run")
     dsn = make_database()
     install_script(dsn, script)
-    net: Callable[[str], Any] = search if fault.net == "machine" else lambda d: play(fault.net, d)
-    return is_caught_by_call(net, dsn)
+    return is_caught_by_call(partial(search if fault.net in MACHINES else play, fault.net), dsn)
 
 
 QUICK = (
@@ -115,7 +119,7 @@ QUICK = (
     "fault",
     [
         pytest.param(f, id=f.name, marks=[] if f.name in QUICK else pytest.mark.proof)
-        for f in FAULTS
+        for f in (*FAULTS, *WORKER_FAULTS)
     ],
 )
 def test_a_planted_fault_is_caught(fault: Fault, make_database: Callable[[], str]) -> None:
@@ -137,3 +141,4 @@ def test_every_fault_can_be_planted() -> None:
     script = sound_script()
     assert len({f.planted(script) for f in FAULTS}) == len(FAULTS) >= 14
     assert len({f.planted(script) for f in FENCE_FAULTS} - {script}) == len(FENCE_FAULTS)
+    assert len(WORKER_FAULTS) == 6
