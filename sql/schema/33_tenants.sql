@@ -96,7 +96,8 @@ comment on column pgbaton.tenant_usage.lease_tokens is
 'The claims that may still hold jobs of the tenant. Running jobs are counted from their leases, so no slot can leak.';
 comment on column pgbaton.tenant_usage.early_tokens is
 'Those that are older than the limit or one of lane_ids. Their workers may finish without giving each lane a turn.';
-comment on column pgbaton.tenant_usage.lane_ids is 'The lanes of the tenant that the last claim saw.';
+comment on column pgbaton.tenant_usage.lane_ids is
+'The lanes of the tenant that the last claim saw. The one that has waited longest for a start is first.';
 
 create table pgbaton.tenant_start (
     started_at timestamptz not null,

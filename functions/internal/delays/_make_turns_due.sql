@@ -19,7 +19,17 @@ begin
     )
     select array_agg(d.lane_id) into v_lane_ids from due as d;
     if v_lane_ids is not null then
-        perform pgbaton._reopen_lanes(v_lane_ids);
+        -- With the other lanes of their tenants that have jobs, since all of them share the rate.
+        perform pgbaton._reopen_lanes(array(
+            select unnest(v_lane_ids)
+            union
+            select t.id from (
+                select distinct l.queue_id, l.tenant from unnest(v_lane_ids) as u (id)
+                cross join lateral (select n.* from pgbaton.lane as n where n.id = u.id offset 0) as l
+            ) as d
+            cross join lateral pgbaton._tenant_lanes(d.queue_id, d.tenant) as t (id)
+            where case when t.id <> all (v_lane_ids) then pgbaton._has_head(t.id, pgbaton._event_floor()) end
+        ));
         lock table pgbaton.span in row exclusive mode;  -- for _is_seen_by_all
         perform pgbaton._wake_lanes(v_lane_ids, jobs => 2147483647);  -- each may have a backlog
     end if;

@@ -9,7 +9,7 @@ declare
     v_usage pgbaton.tenant_usage;
 begin
     for v_turn in
-        select t.usage, s.jobs from unnest(turns) as t
+        select t.usage, t.lane_id, s.jobs from unnest(turns) as t
         inner join (
             select n.lane_id, sum(n.hi - n.lo + 1) as jobs from unnest(spans) as n group by n.lane_id
         ) as s on s.lane_id = t.lane_id
@@ -17,6 +17,7 @@ begin
     loop
         v_usage := v_turn.usage;
         v_usage.lease_tokens := array_remove(v_usage.lease_tokens, v_token) || v_token;
+        v_usage.lane_ids := array_remove(v_usage.lane_ids, v_turn.lane_id) || v_turn.lane_id;
         perform pgbaton._save_tenant_usage(v_usage);
         insert into pgbaton.tenant_start (started_at, expires_at, total, lease_token, jobs, queue_id, tenant)
         select

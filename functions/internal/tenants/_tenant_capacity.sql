@@ -27,10 +27,10 @@ begin
     end if;
 
     usage := pgbaton._tenant_usage(queue_id, tenant);
+    v_lane_ids := array(select t.id from pgbaton._tenant_lanes(queue_id, tenant) as t (id));
     if v_limit.max_running is null then
         usage.lease_tokens := '{}';
     else
-        v_lane_ids := array(select t.id from pgbaton._tenant_lanes(queue_id, tenant) as t (id));
         select
             greatest(v_limit.max_running - coalesce(sum(h.jobs), 0), 0), coalesce(array_agg(t.token), '{}'),
             coalesce(array_agg(t.token) filter (
@@ -43,7 +43,11 @@ begin
             where s.lease_token = t.token and (s.lease_until is not null and s.lane_id = any (v_lane_ids)) is true
         ) as h
         where h.jobs > 0;
-        usage.lane_ids := v_lane_ids;
+    end if;
+    if not (v_lane_ids <@ usage.lane_ids and v_lane_ids @> usage.lane_ids) then  -- new lanes come last
+        usage.lane_ids := array(
+            select l.id from unnest(v_lane_ids) as l (id) order by array_position(usage.lane_ids, l.id), l.id desc
+        );
     end if;
     if jobs = 0 then
         held_by := 'max_running';
