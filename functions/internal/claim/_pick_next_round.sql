@@ -1,5 +1,5 @@
 -- One round of a claim whose lanes include rings. It serves the ring or the ordinary lanes that come first by priority
--- and position.
+-- and position. A ring whose jobs are older but whose turns are newer alternates with the lanes of other queues.
 -- passed: the lanes and rings that have no more jobs for this claim. It is null in the result if that is all of them.
 -- cut_spans: as cut_span of _pick_from_lanes, one for each turn. turns: for _end_turns. The rest is as in
 -- _pick_from_lanes.
@@ -46,6 +46,15 @@ begin
             v_event_floor := pgbaton._event_floor();
             select least(v_ring.head, min(h.head)) into v_head from unnest(v_ring.lane_ids) as l (id)
             cross join lateral pgbaton._tenant_lane_head(l.id, v_event_floor) as h;
+            -- By the age of its jobs, a tenant's flood would hold up the other queue. By the age of its turns, a flood
+            -- in that queue would hold up the tenants.
+            if v_first.heads[1] between v_head and v_ring.head then
+                if (select l.queue_id from pgbaton.lane as l where l.id = v_ring.id)
+                    <> (select l.queue_id from pgbaton.lane as l where l.id = v_first.lane_ids[1])
+                then
+                    v_head := case when pgbaton._ring_goes_next(worker_id) then v_head else v_ring.head end;
+                end if;
+            end if;
         end if;
     end if;
 
