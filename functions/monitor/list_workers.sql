@@ -31,6 +31,7 @@ begin
         from pgbaton.sleeper as a
         left join lateral unnest(a.queue_ids) as u (queue_id) on true
         where a.id >= v_sleeper_floor and a.asleep_until > pgbaton._now() - interval '2 seconds'
+            and (a.limited_ids is null or a.queue_ids is distinct from '{}')  -- else it has been woken
             and (v_allowed is null or a.queue_ids is null or a.queue_ids && v_allowed)
         group by a.worker_id
     )

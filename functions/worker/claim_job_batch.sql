@@ -3,6 +3,7 @@
 -- most one job of a FIFO key is leased at a time, and the queue's limits (set_queue_limits) are never exceeded. Within
 -- the batch, jobs without a key that one session enqueued individually are grouped together. Jobs that repeatedly lost
 -- their leases together are claimed separately, so that one that crashes its worker fails alone.
+-- Under a limit, it leaves the capacity for up to 0.2 seconds to an idle worker whose job is first.
 -- lease: how long the jobs are held; the queue's lease by default. Pass the returned lease_token to later calls.
 -- Raises PB001 for an unknown queue, PB009, 2202E, 22004 or 22023 for a bad argument, or 40001 if the queue's first
 -- limits are set concurrently.

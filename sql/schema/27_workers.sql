@@ -46,17 +46,19 @@ create table pgbaton.sleeper (
     seen_from xid8,
     is_settled boolean not null default false,
     takes_turns boolean,
-    types_by_queue jsonb
+    types_by_queue jsonb,
+    limited_ids integer[],
+    expected_by timestamptz
 );
 comment on table pgbaton.sleeper is
 'Idle workers and their filters. A call that makes jobs claimable deletes the rows of the workers that it wakes, so a
-worker is woken once until it registers again.';
+worker is woken once until it registers again. A row with limited_ids stays instead, and loses its queue_ids.';
 comment on column pgbaton.sleeper.id is 'A new id each time the row is written.';
 comment on column pgbaton.sleeper.worker_id is 'The worker.';
 comment on column pgbaton.sleeper.role_name is
 'The calling role. Workers of the same name under different roles are distinct.';
 comment on column pgbaton.sleeper.channel is 'Channel it listens on.';
-comment on column pgbaton.sleeper.queue_ids is 'Queues it asks for; null for all.';
+comment on column pgbaton.sleeper.queue_ids is 'Queues it asks for; null for all. Empty once it has been woken.';
 comment on column pgbaton.sleeper.job_types is 'Job types it asks for; null for all.';
 comment on column pgbaton.sleeper.tags is 'Tags it asks for.';
 comment on column pgbaton.sleeper.asleep_at is 'When it became idle.';
@@ -69,6 +71,11 @@ comment on column pgbaton.sleeper.is_settled is
 comment on column pgbaton.sleeper.takes_turns is
 'Whether it may stand by while another worker is woken; null means no.';
 comment on column pgbaton.sleeper.types_by_queue is 'Job types it asks for by queue id, where job_types is not exact.';
+comment on column pgbaton.sleeper.limited_ids is
+'Its queues with limits, where other claims let its jobs go first. Null if there are none, or if it could have claimed a
+job when it registered.';
+comment on column pgbaton.sleeper.expected_by is
+'When other claims stop leaving capacity to it: shortly after it is woken or due to poll. Null without limited_ids.';
 
 -- Partial, so that only queries for a worker can use it. If the table seems empty, the planner might otherwise read the
 -- whole index for a scan by id.

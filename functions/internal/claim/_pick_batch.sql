@@ -1,9 +1,11 @@
 -- Locks the next batch_size claimable jobs that match a filter, through _pick_from_one_lane if that applies. The
 -- results are those of _pick_from_lanes, except that jobs is null if every queue is at its limits.
 -- If a ring matches, this is one round of _pick_next_round, which explains passed, cut_spans and turns.
+-- yielded: the lanes and rings to leave alone, from _yield_to_idle_workers.
 create or replace function pgbaton._pick_batch(
     worker_id text, queue_ids integer[], plain_ids integer[], limited_ids integer[], job_types text[],
     types_by_queue jsonb, tags text[], batch_size integer, inout passed integer[] default null,
+    yielded integer[] default null,
     out plain_last_ids bigint[], out mergeable_ids bigint[], out cut_span pgbaton.span, out keyed_first_ids bigint[],
     out jobs bigint, out has_repeated_key boolean, out permits pgbaton.permit[], out cut_spans pgbaton.span[],
     out turns pgbaton.taken_turn[]
@@ -42,8 +44,13 @@ begin
     if v_lanes.lane_ids is null then
         v_lanes := pgbaton._lane_starts(queue_ids, plain_ids, job_types, tags, v_event_floor, types_by_queue);
     end if;
+    if yielded is not null then
+        v_lanes := pgbaton._without_lanes(v_lanes, yielded);
+    end if;
     if 0 > any (v_lanes.lane_ids) or passed is not null then  -- a negative id is a ring of tenants
-        v_turns := pgbaton._pick_next_round(v_lanes, limited_ids, batch_size, v_free, worker_id, tags, passed);
+        v_turns := pgbaton._pick_next_round(
+            v_lanes, limited_ids, batch_size, v_free, worker_id, tags, coalesce(passed, yielded)
+        );
         select
             v_turns.passed, v_turns.plain_last_ids, v_turns.mergeable_ids, v_turns.cut_spans, v_turns.keyed_first_ids,
             v_turns.jobs, v_turns.has_repeated_key, v_turns.permits, v_turns.turns

@@ -1,4 +1,5 @@
 -- Wakes these sleepers (null: none) with an empty notification, deletes their rows and counts them in wake_up_seq.
+-- The rows of those that wait for a limit go to _mark_woken instead.
 -- Of those that take turns it wakes only the given number of workers (null: all), longest idle first. The others are
 -- standbys: their payload is the milliseconds after which to check, counted from at if that is later than now.
 -- is_per_filter: wake that many for each distinct filter, because the sleepers cannot all do the same work.
@@ -18,12 +19,15 @@ declare
     v_chosen bigint[];
     v_standby_ids bigint[] := '{}';
     v_ranks integer[] := '{}';
+    v_deleted_ids bigint[];
+    v_kept_ids bigint[];
 begin
     -- A full queue would fail the commit, and any notification fails PREPARE TRANSACTION. Workers then poll.
     if sleepers is null or pg_notification_queue_usage() > 0.5 or current_setting('pgbaton.notify', true) = 'off' then
         return;
     end if;
-    if v_is_current and cardinality(sleepers) = 1 then  -- a fast path: there is no choice to make
+    if v_is_current and cardinality(sleepers) = 1 and sleepers[1].limited_ids is null then
+        -- A fast path: there is no choice to make.
         perform pg_notify(sleepers[1].channel, ''), nextval('pgbaton.wake_up_seq');
         delete from pgbaton.sleeper as s
         where s.id = (select g.id from pgbaton.sleeper as g where g.id = sleepers[1].id for update skip locked);
@@ -64,12 +68,19 @@ begin
     ) as c;
     -- Standbys keep their rows, unlocked, for the next job.
     if v_is_current then
+        select
+            array_agg(u.id) filter (where u.limited_ids is null),
+            array_agg(u.id) filter (where u.limited_ids is not null)
+        into v_deleted_ids, v_kept_ids
+        from unnest(sleepers) as u
+        where u.id <> all (v_standby_ids);
         delete from pgbaton.sleeper as s
         where s.id = any (array(
-            select g.id from pgbaton.sleeper as g
-            where g.id = any (array(select u.id from unnest(sleepers) as u where u.id <> all (v_standby_ids)))
-            for update skip locked
+            select g.id from pgbaton.sleeper as g where g.id = any (v_deleted_ids) for update skip locked
         ));
+        if v_kept_ids is not null then
+            perform pgbaton._mark_woken(v_kept_ids);
+        end if;
     end if;
 end;
 $$;

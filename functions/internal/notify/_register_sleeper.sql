@@ -13,7 +13,8 @@ begin
     -- deleted by a producer whose transaction may be long, so it is skipped.
     update pgbaton.sleeper as s
     set id = sleeper.id, asleep_until = sleeper.asleep_until, registered_by = sleeper.registered_by,
-        seen_from = sleeper.seen_from, is_settled = sleeper.is_settled, takes_turns = sleeper.takes_turns
+        seen_from = sleeper.seen_from, is_settled = sleeper.is_settled, takes_turns = sleeper.takes_turns,
+        limited_ids = sleeper.limited_ids, expected_by = sleeper.expected_by
     where s.id = any (array(select o.id from pgbaton.sleeper as o where o.id = v_old_id for update skip locked));
     if not found then
         perform pgbaton._unregister_sleeper(sleeper.worker_id);

@@ -67,6 +67,15 @@ begin
     v_sleeper.asleep_until := pgbaton._add_interval(
         v_now, case when take_turns and wait > '0' then wait else greatest(wait, '0.2 seconds') end
     );
+    -- Only a worker that can claim nothing now waits for a limit. One that cannot take the job that it is offered, for
+    -- whatever reason, finds that job claimable here and so ends the offer. A cohort would hide the job.
+    v_sleeper.limited_ids := case when v_poll.wait > '0' then v_queues.limited_ids end;
+    if v_sleeper.limited_ids is not null and pgbaton._has_cohorts() then
+        v_sleeper.limited_ids := case when pgbaton._held_cohort(worker_id) is null then v_sleeper.limited_ids end;
+    end if;
+    v_sleeper.expected_by := case
+        when v_sleeper.limited_ids is not null then v_sleeper.asleep_until + pgbaton._offer_time()
+    end;
     if not v_is_registered then
         v_sleeper.registered_by := pg_current_xact_id();
     end if;

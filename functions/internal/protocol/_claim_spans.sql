@@ -22,15 +22,27 @@ declare
     v_spans pgbaton.span[];
     v_full_los bigint[];
     v_passed integer[];  -- not null in the further rounds of _pick_next_round
+    v_yielded integer[];
 begin
+    -- When a tenant's rate has refilled, all its lanes must be back in their rings before one of them can use it up.
+    if limited_ids is not null and not v_runs_maintenance then
+        v_runs_maintenance := pgbaton._has_holds()
+            and pgbaton._first_deferred_turn(v_now - interval '0.1 seconds', v_now) is not null;
+    end if;
     loop
         if v_runs_maintenance and v_passed is null then
             perform pgbaton._claim_maintenance(pgbaton._now());
         elsif v_passed is null and pgbaton._event_floor() is not null then
             perform pgbaton._process_events();
         end if;
+        if limited_ids is not null and v_passed is null then
+            v_yielded := pgbaton._yield_to_idle_workers(
+                worker_id, limited_ids, job_types, types_by_queue, tags, batch_size
+            );
+        end if;
         v_picked := pgbaton._pick_batch(
-            worker_id, queue_ids, plain_ids, limited_ids, job_types, types_by_queue, tags, batch_size, v_passed
+            worker_id, queue_ids, plain_ids, limited_ids, job_types, types_by_queue, tags, batch_size, v_passed,
+            v_yielded
         );
         if coalesce(v_picked.jobs, 0) = 0 then
             if v_picked.turns is not null then

@@ -6,6 +6,11 @@ from psycopg import sql
 
 # What is counted or noted for all queues, whoever looks.
 _SHARED_NOTES = ["audit", "job_count", "counted_day", "watermark"]
+# The row of a worker that waits for a limit stays when it is woken.
+_UNWOKEN_SLEEPERS = """
+    select worker_id, is_settled and takes_turns from pgbaton.sleeper
+    where limited_ids is null or queue_ids is distinct from '{}'
+"""
 
 
 # What is stored
@@ -28,13 +33,12 @@ def pending_releases(conn) -> int:
 
 def idle_workers(conn) -> int:
     """The number of registrations for a wake-up."""
-    return conn.execute("select count(*) from pgbaton.sleeper").fetchone()[0]
+    return len(conn.execute(_UNWOKEN_SLEEPERS).fetchall())
 
 
 def standby_workers(conn) -> list[str]:
     """The idle workers that take turns, and whose registration every producer sees."""
-    found = conn.execute("select worker_id from pgbaton.sleeper where is_settled and takes_turns")
-    return [worker_id for (worker_id,) in found]
+    return [worker_id for worker_id, is_standby in conn.execute(_UNWOKEN_SLEEPERS) if is_standby]
 
 
 def stored_completions(conn) -> list[int]:

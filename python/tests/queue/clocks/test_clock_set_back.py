@@ -56,6 +56,7 @@ HARMLESS = {
     ("permit", "free_at"),
     ("key_start", "last_at"),
     ("job", "waits_since"),
+    ("sleeper", "expected_by"),
 }
 """One that is ahead counts as past (test_r02_...), or bounds a debounce later than it would."""
 ONLY_SHOWN = {

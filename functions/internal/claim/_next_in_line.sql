@@ -1,0 +1,22 @@
+-- Where the work of an ordinary lane or a ring stands in the order of claims, apart from its priority. An ordinary lane
+-- gives its head. A ring gives its first max_lanes turns that could start a job, for a worker that requires these tags;
+-- only its first 100 turns are read. event_floor: the result of _event_floor. Must stay inlinable.
+create or replace function pgbaton._next_in_line(
+    lane_id integer, tags text[], max_lanes integer, event_floor bigint, at timestamptz
+)
+returns table (lane_id integer, place bigint)
+language sql stable
+as $$
+    select _next_in_line.lane_id, h.head from pgbaton._tenant_lane_head(_next_in_line.lane_id, event_floor) as h
+    where _next_in_line.lane_id > 0 and h.head is not null
+    union all
+    (
+        select t.lane_id, t.position
+        from (select n.lane_id, n.position from pgbaton._ring_turns(_next_in_line.lane_id, tags) as n limit 100) as t
+        where _next_in_line.lane_id < 0 and case when pgbaton._has_head(t.lane_id, event_floor) then (
+            select (pgbaton._tenant_capacity(l.queue_id, l.tenant, at)).held_by is null
+            from pgbaton.lane as l where l.id = t.lane_id
+        ) end
+        limit max_lanes
+    )
+$$;

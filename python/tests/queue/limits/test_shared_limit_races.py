@@ -1,0 +1,111 @@
+"""A limit's capacity is left to an idle worker, beside transactions that are still open."""
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+SCOPES = ["queue", "tenant"]
+
+
+def claim(session, job_type):
+    return dict(
+        session.rows(
+            "select id, lease_token from pgbaton.claim_job_batch(%s, '{q}', array[%s])",
+            job_type,
+            job_type,
+        )
+    )
+
+
+def register(session):
+    return session.rows("select * from pgbaton.wait_for_jobs('mail', '{q}', '{mail}')")[0]
+
+
+@pytest.fixture(params=SCOPES)
+def running(request, db, clock):
+    """The import that has the only slot. An urgent mail and its idle worker wait for it."""
+    db.rows("select pgbaton.create_queue('q', lease => '1 day')")
+    if request.param == "tenant":
+        db.rows("select pgbaton.set_tenant_mode('q')")
+        db.rows("select pgbaton.set_tenant_limits('q', max_running => 1)")
+    else:
+        db.rows("select pgbaton.set_queue_limits('q', max_running => 1)")
+    db.rows("select pgbaton.enqueue_batch('q', '{1,2,3}', job_type => 'import')")
+    jobs = claim(db, "import")
+    db.rows(
+        "select pgbaton.enqueue_job('q', job_type => 'mail', priority => 200, tags => '{urgent}')"
+    )
+    register(db)
+    register(db)
+    return jobs
+
+
+def finish_and_claim(session, jobs):
+    [(job_id, token)] = jobs.items()
+    return dict(
+        session.rows(
+            """
+            select id, lease_token from pgbaton.report_and_claim(
+                '[]', 'import', '[{"job_type": "import"}]',
+                completed_ids => array[%s::bigint], completed_tokens => array[%s::bigint]
+            ) where kind = 'claimed'
+            """,
+            job_id,
+            token,
+        )
+    )
+
+
+def test_the_worker_is_notified_at_the_commit_and_gets_the_slot(db, open_session, running, sound):
+    importer, mailer = open_session(), open_session()
+    mailer.never_waits()
+    channel, _ = register(mailer)
+    mailer.conn.execute(f"listen {channel}")
+    importer.begin()
+    assert finish_and_claim(importer, running) == {}
+    assert claim(mailer, "mail") == {}
+    register(mailer)
+    importer.commit()
+    mailer.rows("select 1")
+    assert list(mailer.conn.notifies(timeout=0))
+    assert len(claim(mailer, "mail")) == 1
+    sound()
+
+
+def test_no_slot_idles_for_a_worker_that_an_open_transaction_is_waking(
+    db, open_session, running, sound
+):
+    producer = open_session()
+    producer.begin()
+    producer.rows("select pgbaton.enqueue_job('q', job_type => 'mail', priority => 200)")
+    db.never_waits()
+    assert len(finish_and_claim(db, running)) == 1
+    producer.commit()
+    sound()
+
+
+def test_no_slot_idles_for_a_job_that_an_open_transaction_has_locked(
+    db, open_session, running, sound
+):
+    operator = open_session()
+    operator.begin()
+    operator.rows("select pgbaton.cancel_jobs('{urgent}')")
+    db.never_waits()
+    assert finish_and_claim(db, running) == {}
+    assert claim(db, "mail") == {}
+    register(db)
+    assert len(claim(db, "import")) == 1
+    operator.rollback()
+    sound()
+
+
+@pytest.mark.parametrize("level", ["repeatable read", "serializable"])
+def test_an_older_snapshot_leaves_no_slot_to_a_worker_that_has_gone(
+    db, open_session, running, level
+):
+    importer = open_session()
+    db.complete(running)
+    importer.begin_with_snapshot(level)
+    db.rows("select pgbaton.unregister_worker('mail')")
+    assert len(claim(importer, "import")) == 1
+    importer.commit()
