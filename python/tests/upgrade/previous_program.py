@@ -70,8 +70,10 @@ async def parameters(client, dsn):
     methods = [name for name in dir(Client) if name[0] != "_" and name != "close"]
     assert "enqueue_job" in methods
     for name in methods:
-        sent = inspect.signature(getattr(client, name)).parameters
-        assert set(sent) <= set(known[name] or []), name
+        sent = set(inspect.signature(getattr(client, name)).parameters)
+        if name in ("enqueue_job", "enqueue_batch", "publish"):
+            sent.discard("tenant")  # it is sent as one of the tags
+        assert sent <= set(known[name] or []), name
 
 
 async def keys(client, dsn):
