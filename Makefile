@@ -88,7 +88,8 @@ tier-python:
 	@$(call timed,$(TIER) pytest,$(PYTEST) $(TIER_FLAGS) -m "not (spark or proof)" --ignore=python/tests/spark \
 		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-$(TIER).xml)
 
-test-behaviour: tools $(VENV)/.dev build/node ## run an earlier commit's tests and examples against this code
+# --skip-unchanged and --all may include tests of Spark.
+test-behaviour: tools $(VENV)/.dev build/node build/axe $(if $(BEHAVIOUR_FLAGS),$(VENV)/.demo) ## run the last release's tests and examples against this code
 	@$(call timed,test-behaviour,$(PY) python/tests/helpers/behaviour.py -n $(TEST_PROCESSES) $(BEHAVIOUR_FLAGS) $(TEST_FLAGS))
 
 test-sql: $(VENV)/.dev build ### run the pgTAP files on the newest PostgreSQL here, and a sample on the others
@@ -134,7 +135,7 @@ check: ## everything CI runs; a test that cannot run here fails
 check-rest: ### what CI runs after `make test`: lint, the other tests (Spark's sampled) and a short demo
 	@$(MAKE) --no-print-directory --keep-going lint check-tests
 
-# The two tiers run every current test, so the earlier commit adds only those that differ.
+# The two tiers run every current test, so the last release adds only those that differ, or a sample of them.
 check-tests:
 	@$(MAKE) --no-print-directory --keep-going test-spark test-spark-oldest demo-smoke \
 		test-behaviour BEHAVIOUR_FLAGS=--skip-unchanged test-integration SPARK_TESTS="spark and not proof" TEST_FLAGS=--no-skips

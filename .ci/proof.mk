@@ -1,7 +1,7 @@
 # `make proof` and its parts. Each part can run alone.
 
 PROOF_PARTS := proof-sql proof-majors proof-pairs-snapshots proof-pairs-waits proof-races proof-pitfalls \
-	proof-flat proof-histories proof-workers proof-rest proof-coverage
+	proof-flat proof-histories proof-workers proof-rest proof-behaviour proof-coverage
 .PHONY: proof prove proof-pairs proof-flat-maintenance proof-summary $(PROOF_PARTS)
 
 # One process per core, so that the long tests do not use up each other's time limits.
@@ -59,6 +59,9 @@ proof-workers: $(PROOF_NEEDS) ### every mode of the worker against stalls, outag
 
 proof-rest: $(PROOF_NEEDS) ### every other pytest case, except Spark's
 	@$(call proof_pytest,python/tests $(call without,$(RACES) $(PLANS) $(HISTORIES) $(WORKERS) spark))
+
+proof-behaviour: ### every case of the last release's tests against this code, including Spark's
+	@$(MAKE) --no-print-directory test-behaviour BEHAVIOUR_FLAGS=--all TEST_PROCESSES=$(PROOF_PROCESSES)
 
 proof-coverage: coverage ### statement coverage
 

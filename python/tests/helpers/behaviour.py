@@ -1,13 +1,14 @@
-"""Runs the tests and documented examples of an earlier commit against the current code.
+"""Runs the tests and documented examples of the last release against the current code.
 
-behaviour_exceptions.txt lists what is left out, and why. The tree that was tested stays in
-build/behaviour/tree.
+By default it runs those of the fast and the integration tier. behaviour_exceptions.txt lists what
+is always left out, and why. The tree that was tested stays in build/behaviour/tree.
 """
 
 from __future__ import annotations
 
 import argparse
 import ast
+import json
 import os
 import re
 import shutil
@@ -16,72 +17,38 @@ import sys
 from pathlib import Path
 
 import path_list
-from unchanged import is_test, unchanged
+from behaviour_sample import draw, is_spark
+from unchanged import Change, changes, is_test
 
 from pgbaton.embedded import default_bindir
 
 ROOT = Path(__file__).resolve().parents[3]
-BASELINE = "7f729239144ec102dbfc0d81ef505023f2926be3"
+BASELINE = "28a6eb29aedc938ba8a54ab684d85c73cb2dda56"
 TESTS = ROOT / "python" / "tests"
 EXCEPTIONS = TESTS / "behaviour_exceptions.txt"
-FROM_BASELINE = (".ci", "README.md", "docs", "examples", "pgtap", "pyproject.toml", "python/tests")
 PRODUCT = ("functions", "migrations", "sql", "python/pgbaton", "python/pytest_pgbaton.py")
-# Current files that replace the baseline's, by their path in the baseline. The helpers know
-# internal tables, functions or modules, which must match the current code.
-HELPERS = {
-    "pgtap/lib/fixtures.sql": ROOT / "pgtap/lib/fixtures.sql",
-    "pgtap/lib/internals.sql": ROOT / "pgtap/lib/internals.sql",
-    "pgtap/lib/internals_woken.sql": ROOT / "pgtap/lib/internals_woken.sql",
-    "python/tests/apps/conftest.py": TESTS / "apps/conftest.py",
-    "python/tests/cli/conftest.py": TESTS / "cli/conftest.py",
-    "python/tests/internals.py": TESTS / "helpers/internals.py",
-    "python/tests/invariants.py": TESTS / "helpers/invariants.py",
-    "python/tests/races/conftest.py": TESTS / "queue/conftest.py",
-    "python/tests/sessions.py": TESTS / "helpers/sessions.py",
-    "python/tests/worker/conftest.py": TESTS / "worker/conftest.py",
-    "python/tests/worker/fast_worker.py": TESTS / "worker/fast_worker.py",
-    "python/tests/worker/workers.py": TESTS / "helpers/workers.py",
-}
+# Current files that replace the baseline's. The helpers know internal tables, functions or
+# modules, which must match the current code.
+HELPERS = (
+    "pgtap/lib/fixtures.sql",
+    "pgtap/lib/internals.sql",
+    "pgtap/lib/internals_woken.sql",
+    "python/tests/apps/conftest.py",
+    "python/tests/cli/conftest.py",
+    "python/tests/helpers/internals.py",
+    "python/tests/helpers/invariants.py",
+    "python/tests/helpers/sessions.py",
+    "python/tests/helpers/workers.py",
+    "python/tests/queue/conftest.py",
+    "python/tests/worker/conftest.py",
+    "python/tests/worker/fast_worker.py",
+)
 # Every Python test loads the harness. It makes databases and selects tests.
-HARNESS = {"python/tests/conftest.py": TESTS / "conftest.py"} | {
-    f"python/tests/{name}.py": TESTS / f"helpers/{name}.py"
-    for name in ("polling", "prerequisites", "profiled", "sampling", "session_pool", "tiers")
-}
-# Internals that the baseline's tests import or patch, and what they are called today.
-MOVED = {
-    "_runtime import advice": "_runtime.claiming import advice",
-    "_runtime import timers": "_runtime.background import timers",
-    "_runtime.database.SLOW_CALL": "_runtime.timing.SLOW_CALL",
-    "_runtime.executor.HOLD": "_runtime.timing.AHEAD_HOLD",
-    "_runtime.executor.HUNG_AFTER": "_runtime.timing.HUNG_AFTER",
-    "_runtime.executor.KEY_BATCH_SLICE": "_runtime.timing.KEY_BATCH_SLICE",
-    "_runtime.fetcher.BURST_TIMEOUT": "_runtime.timing.BURST_TIMEOUT",
-    "_runtime.health import": "_runtime.background.health import",
-    "_runtime.pace import": "_runtime.execution.pace import",
-    "_runtime.pace.HORIZON": "_runtime.timing.AHEAD_HORIZON",
-    "_runtime.processes import": "_runtime.handlers.processes import",
-    "_runtime.queues import": "_runtime.claiming.queues import",
-    "_runtime.queues.SUSPENSION": "_runtime.timing.QUEUE_SUSPENSION",
-    "_runtime.registry import": "_runtime.jobs.registry import",
-    "_runtime.running import": "_runtime.jobs.run import",
-    "_runtime.slots import": "_runtime.jobs.slots import",
-    "_runtime.slots.BLOCKED_KEY_LIMIT": "_runtime.timing.BLOCKED_KEY_LIMIT",
-    "_runtime.threads.Thread": "_runtime.handlers.threads.Thread",
-    "_util import ignored_keys": "_client import ignored_keys",
-    "_watch.moving(": "_watch.changing_series(",
-    "clock).pictures(": "clock).events(",
-    "executor.runner": "executor.pool",
-    'timers, "SLOW_TIMER"': '"pgbaton._runtime.timing.SLOW_TIMER"',
-    "watch.told(": "watch.history(",
-}
-
-
-def follow_moves(tree: Path) -> None:
-    moved = re.compile("|".join(map(re.escape, MOVED)))
-    for path in tree.glob("python/tests/**/*.py"):
-        text, changes = moved.subn(lambda found: MOVED[found[0]], path.read_text("utf-8"))
-        if changes:
-            path.write_text(text, "utf-8")
+PLUGINS = ("most_cases", "prerequisites", "sampling", "tiers", "usage")
+LOADED = (*PLUGINS, "polling", "profiled", "session_pool")
+HARNESS = ("python/tests/conftest.py", *(f"python/tests/helpers/{name}.py" for name in LOADED))
+IMPORTED = ("python", "python/tests/helpers")
+NO_TESTS_COLLECTED = 5
 
 
 def copy(source: Path, tree: Path, paths: tuple[str, ...]) -> None:
@@ -93,18 +60,24 @@ def copy(source: Path, tree: Path, paths: tuple[str, ...]) -> None:
 def make_tree(tree: Path, code: Path) -> None:
     """Combines the baseline's tests and pages with the product in `code`."""
     archive = subprocess.run(
-        ["git", "archive", BASELINE, *FROM_BASELINE], cwd=ROOT, stdout=subprocess.PIPE, check=False
+        ["git", "archive", BASELINE, "--", ".", *(f":!{path}" for path in PRODUCT)],
+        cwd=ROOT,
+        stdout=subprocess.PIPE,
+        check=False,
     )
     if archive.returncode != 0:
         sys.exit(f"this check needs a git clone that contains commit {BASELINE[:8]}")
     tree.mkdir(parents=True)
     subprocess.run(["tar", "-x", "-C", tree], input=archive.stdout, check=True)
-    follow_moves(tree)
     copy(code, tree, PRODUCT)
-    for path, current in (HELPERS | HARNESS).items():
-        shutil.copy2(current, tree / path)
+    copy(ROOT, tree, HELPERS + HARNESS)
+    # The current helpers may use files that the baseline does not have.
+    for helper in [*ROOT.glob("pgtap/lib/*.sql"), *TESTS.glob("helpers/*.py")]:
+        if not (target := tree / helper.relative_to(ROOT)).exists():
+            shutil.copy2(helper, target)
     (tree / "build").mkdir()
-    (tree / "build" / "node").symlink_to(ROOT / "build" / "node")
+    for installed in ("axe", "node"):
+        (tree / "build" / installed).symlink_to(ROOT / "build" / installed)
 
 
 def names_of_tests(module: Path) -> list[str]:
@@ -121,13 +94,10 @@ def tests_by_file(tree: Path) -> dict[str, list[str]]:
     return found
 
 
-def after(prefix: str, entries: list[str]) -> list[str]:
-    return [entry.removeprefix(prefix) for entry in entries if entry.startswith(prefix)]
-
-
 def select(files: dict[str, list[str]], entries: list[str]) -> list[str]:
     """The tests that remain. Raises ValueError for an entry that names none."""
-    excluded, included = [entry for entry in entries if " " not in entry], after("keep ", entries)
+    excluded = [entry for entry in entries if not entry.startswith("keep ")]
+    included = [entry.removeprefix("keep ") for entry in entries if entry not in excluded]
     for entry in excluded + included:
         if not any(path_list.matches([entry], test) for tests in files.values() for test in tests):
             raise ValueError(f"{EXCEPTIONS.name}: {entry} names no test of {BASELINE[:8]}")
@@ -154,50 +124,87 @@ def run_pgtap(tree: Path, files: list[str], flags: list[str]) -> bool:
     return subprocess.run(command, cwd=tree, check=False).returncode == 0
 
 
-def run_pytest(tree: Path, tests: list[str], markers: list[str], flags: list[str]) -> bool:
+def run_pytest(tree: Path, name: str, tests: list[str], flags: list[str], is_proof: bool) -> int:
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:schemathesis", *tests, *flags]
-    command += ["-m", " and ".join(f"not {marker}" for marker in markers)]
-    command += ["--dist=loadfile", f"--junitxml={tree.parent / 'junit-python.xml'}"]
-    # The current helpers may import modules that the baseline does not have.
-    search_path = os.pathsep.join([str(tree / "python"), str(TESTS / "helpers")])
-    environment = os.environ | {"PYTHONPATH": search_path}
-    return subprocess.run(command, cwd=tree, env=environment, check=False).returncode == 0
+    command += ["--dist=loadfile", f"--junitxml={tree.parent / f'junit-{name}.xml'}"]
+    command += [] if is_proof else ["-m", "not proof"]
+    environment = os.environ | {
+        "PYTHONPATH": os.pathsep.join(str(tree / path) for path in IMPORTED),
+        "PGBATON_PROOF": "1" if is_proof else "",
+    }
+    return subprocess.run(command, cwd=tree, env=environment, check=False).returncode
 
 
-def main() -> None:
+def changed_sample(tests: list[str], tree: Path) -> dict[str, int | None]:
+    """The tests that CI runs, each with the most cases to run of it."""
+    changed = changes(tests, tree, ROOT, HARNESS)
+    drawn = draw(changed, tree)
+    print(f"{len(tests) - len(changed)} tests of {BASELINE[:8]} run unchanged in the current tiers")
+    for change in Change:
+        own = {test for test in changed if changed[test] is change}
+        print(
+            f"changed ({change.name.lower()}): {len(own)}, of which {len(own & drawn.keys())} run"
+        )
+    sys.stdout.flush()
+    return drawn
+
+
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("-k", default="", metavar="PATTERN", help="regular expression on the path")
-    parser.add_argument("-n", default="0", metavar="PROCESSES", help="for pytest-xdist")
+    parser.add_argument("-n", type=int, default=0, metavar="PROCESSES", help="for pytest-xdist")
     parser.add_argument("--code", type=Path, default=ROOT, help="another checkout to test")
     parser.add_argument("--output", type=Path, default=ROOT / "build")
     parser.add_argument("--no-skips", action="store_true", help="fail if a test cannot run here")
-    parser.add_argument(
+    form = parser.add_mutually_exclusive_group()
+    form.add_argument(
         "--skip-unchanged",
         action="store_true",
-        help="leave out the tests that make test and test-integration run in the same form",
+        help="only the tests that differ from today's, or a sample if they are many",
     )
-    args = parser.parse_args()
+    form.add_argument(
+        "--all", action="store_true", help="every case, also those of Spark and of make proof"
+    )
+    parser.add_argument("--collect-only", action="store_true", help="list the tests")
+    return parser.parse_args()
 
+
+def main() -> None:
+    args = parse_arguments()
     tree = args.output.resolve() / "behaviour" / "tree"
     shutil.rmtree(tree.parent, ignore_errors=True)
     make_tree(tree, args.code)
-    entries = path_list.read(EXCEPTIONS)
     files = tests_by_file(tree)
-    tests = [test for test in select(files, entries) if re.search(args.k, test.partition("::")[0])]
+    tests = select(files, path_list.read(EXCEPTIONS))
+    tests = [test for test in tests if re.search(args.k, test.partition("::")[0])]
+    if not (args.all or args.skip_unchanged):
+        tests = [test for test in tests if not is_spark(test)]
+    if not tests:
+        sys.exit(f"no test matches {args.k}")
+
+    flags = ["--sample"] * (not args.all) + ["--no-skips"] * args.no_skips
+    pytest_flags, good_exits = flags + ["--collect-only"] * args.collect_only, {0}
     if args.skip_unchanged:
-        same = unchanged(tests, tree, ROOT, tuple(HARNESS))
-        tests = [test for test in tests if test not in same]
-        print(f"{len(same)} tests are unchanged since {BASELINE[:8]} and run in the current tiers")
+        most_cases = changed_sample(tests, tree)
+        (limits := tree.parent / "sample.json").write_text(json.dumps(most_cases, indent=0))
+        tests = list(most_cases)
+        pytest_flags += ["-p", "most_cases", f"--most-cases={limits}"]
+        good_exits.add(NO_TESTS_COLLECTED)  # all cases of the sample may be marked proof
     tests = shortened(files, tests)
 
-    flags = ["--sample", *(["--no-skips"] if args.no_skips else [])]
     passed = []
-    if sql := [test for test in tests if test.endswith(".pg")]:
+    sql = [test for test in tests if test.endswith(".pg")]
+    if args.collect_only:
+        print(*sql, sep="\n", flush=True)
+    elif sql:
         passed.append(run_pgtap(tree, sql, flags))
-    if python := [test for test in tests if not test.endswith(".pg")]:
-        passed.append(run_pytest(tree, python, after("marker ", entries), [*flags, f"-n{args.n}"]))
-    if not passed:
-        sys.exit(f"no test matches {args.k}")
+    spark = [test for test in tests if is_spark(test)]
+    python = [test for test in tests if test not in sql + spark]
+    # Each process of the Spark tests has a JVM.
+    for name, own, processes in (("python", python, args.n), ("spark", spark, min(args.n, 2))):
+        if own:
+            status = run_pytest(tree, name, own, [*pytest_flags, f"-n{processes}"], args.all)
+            passed.append(status in good_exits)
     if not all(passed):
         sys.exit(f"a test of {BASELINE[:8]} failed: restore the behaviour, or see {EXCEPTIONS}")
 

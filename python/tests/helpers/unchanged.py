@@ -1,8 +1,8 @@
 """Finds the tests of another tree that this one still has, so that CI need not run them twice.
 
-A test is the same if its code, the other code of its file (except tests) and every test file that
-it may use are equal. The search for those files errs on the side of too many. The name and place
-of a Python test, comments, docstrings and the mark `slow` make no difference.
+A test is the same if its code, the other code of its file (except tests) and every test file, page
+and example that it may use are equal. The search for those files errs on the side of too many. The
+name and place of a Python test, comments, docstrings and the mark `slow` make no difference.
 """
 
 from __future__ import annotations
@@ -11,14 +11,25 @@ import ast
 import re
 from collections import defaultdict
 from collections.abc import Iterator
+from enum import Enum, auto
 from functools import cache
 from pathlib import Path
 
 INCLUDE = re.compile(r"\\ir?\s+'?([^\s']+)")
 SLOW_MARK = re.compile(r"(?m)^(import pytest|(@|pytestmark = )pytest\.mark\.slow)\n")
 DOCUMENTED = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
-# Pages and examples are read under computed names, so a test that may read one is never the same.
-PAGE_OR_EXAMPLE = re.compile(r"\.md\b|\bexamples\b")
+PAGE = re.compile(r"([\w-]*)\.md\b")
+
+
+class Change(Enum):
+    """Where the nearest difference of a test is."""
+
+    TEST = auto()
+    """It was edited or deleted."""
+    FILE = auto()
+    """In the other code of its file."""
+    ELSEWHERE = auto()
+    """In a helper, a page or an example that it may use."""
 
 
 def names_in(module: Path) -> set[str]:
@@ -44,6 +55,13 @@ def files_in(name: str) -> list[str]:
         modules = re.findall(r"(?:import|from|-m) (?!pgbaton)([\w.]+)", name)
         modules += re.findall(r"(\w+):\w", name)
     return re.findall(r"\w+", " ".join(modules)) + re.findall(r"[\w-]+\.\w+", name)
+
+
+def pages_in(name: str) -> list[str]:
+    """Patterns for the pages and examples that a string may name, or be a part of a name of."""
+    pages = [f"{stem or '*'}.md" for stem in PAGE.findall(name)]
+    examples = ["examples/**/*"] if re.search(r"\bexamples\b", name) else []
+    return [folder + page for page in pages for folder in ("", "docs/")] + examples
 
 
 def is_test(node: ast.AST) -> bool:
@@ -73,10 +91,10 @@ def code_of(path: Path) -> dict[str, tuple[str, str]]:
     return {name: (shared, own) for name, own in tests.items()}
 
 
-def unchanged(
+def changes(
     tests: list[str], tree: Path, current: Path, harness: tuple[str, ...] = ()
-) -> set[str]:
-    """Those of `tests`, each a pgTAP file or a `file::test` of `tree`, that `current` has too.
+) -> dict[str, Change]:
+    """Those of `tests`, each a pgTAP file or a `file::test` of `tree`, that `current` lacks.
 
     What a file of `harness` uses is not followed.
     """
@@ -96,10 +114,20 @@ def unchanged(
     }
 
     @cache
+    def are_pages_equal(pattern: str) -> bool:
+        pairs = [(old, current / old.relative_to(tree)) for old in tree.glob(pattern)]
+        return all(
+            new.is_file() and new.read_bytes() == old.read_bytes()
+            for old, new in pairs
+            if old.is_file()
+        )
+
+    @cache
     def is_equal(path: Path) -> bool:
         if code(path)[""] not in current_code:
             return False
-        return path.suffix != ".py" or not any(map(PAGE_OR_EXAMPLE.search, names(path)))
+        strings = names(path) if path.suffix == ".py" else ()
+        return all(are_pages_equal(pattern) for name in strings for pattern in pages_in(name))
 
     def uses(path: Path) -> Iterator[Path]:
         if path.suffix in (".pg", ".sql"):
@@ -123,8 +151,15 @@ def unchanged(
             found.update(left)
         return True
 
-    def is_kept(test: str) -> bool:
+    current_tests = {own for _, own in current_code}
+    found = {}
+    for test in tests:
         file, _, name = test.partition("::")
-        return is_same(tree / file) and code(tree / file)[name] in current_code
-
-    return set(filter(is_kept, tests))
+        _, own = both = code(tree / file)[name]
+        if own not in current_tests:
+            found[test] = Change.TEST
+        elif both not in current_code:
+            found[test] = Change.FILE
+        elif not is_same(tree / file):
+            found[test] = Change.ELSEWHERE
+    return found

@@ -3,11 +3,13 @@
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import behaviour
 import pytest
+from behaviour_sample import BUDGET, CASES_OF_AN_EDITED_TEST, SLOW, draw
 from prerequisites import require
-from unchanged import unchanged
+from unchanged import Change, changes
 
 FILES = {"a/x.py": ["a/x.py::test_1", "a/x.py::test_10"], "b/y.pg": ["b/y.pg"]}
 
@@ -15,7 +17,7 @@ FILES = {"a/x.py": ["a/x.py::test_1", "a/x.py::test_10"], "b/y.pg": ["b/y.pg"]}
 @pytest.mark.parametrize(
     ("entries", "selected"),
     [
-        (["marker slow"], ["a/x.py", "b/y.pg"]),
+        ([], ["a/x.py", "b/y.pg"]),
         (["a/x.py::test_1", "b/"], ["a/x.py::test_10"]),
         (["a/", "keep a/x.py::test_1"], ["a/x.py::test_1", "b/y.pg"]),
     ],
@@ -24,12 +26,16 @@ def test_all_but_the_exceptions_are_selected(entries, selected):
     assert behaviour.shortened(FILES, behaviour.select(FILES, entries)) == selected
 
 
-def test_an_exception_must_name_a_test():
-    with pytest.raises(ValueError, match="c/ names no test"):
-        behaviour.select(FILES, ["c/"])
+@pytest.mark.parametrize("entry", ["c/", "marker slow"])
+def test_an_exception_must_name_a_test(entry):
+    with pytest.raises(ValueError, match=f"{entry} names no test"):
+        behaviour.select(FILES, [entry])
 
 
 SOURCES = {
+    "docs/guide.md": "a guide",
+    "docs/other.md": "another",
+    "examples/shop/app.py": "E = 1",
     "pgtap/a.pg": "\\ir lib/outer.sql",
     "pgtap/lib/outer.sql": "\\ir inner.sql",
     "pgtap/lib/inner.sql": "select 1;",
@@ -38,6 +44,8 @@ SOURCES = {
     "python/tests/program.py": "B = 1",
     "python/tests/test_a.py": "from helper import PROGRAM",
     "python/tests/test_page.py": "PAGE = 'guide.md'",
+    "python/tests/test_any_page.py": "PAGE = f'{name}.md'",
+    "python/tests/test_example.py": "APP = ROOT / 'examples' / name",
     "python/tests/sub/conftest.py": "C = 1",
     "python/tests/sub/test_b.py": "'Its docstring names guide.md and helper.'; D = 1",
 }
@@ -58,7 +66,13 @@ def write_trees(folder, sources):
         ("python/tests/test_a.py", {"test_a"}),
         ("python/tests/program.py", {"test_a"}),
         ("python/tests/sub/conftest.py", {"test_b"}),
-        ("python/tests/conftest.py", {"test_a", "test_b"}),
+        ("docs/guide.md", {"test_page", "test_any_page"}),
+        ("docs/other.md", {"test_any_page"}),
+        ("examples/shop/app.py", {"test_example"}),
+        (
+            "python/tests/conftest.py",
+            {"test_a", "test_b", "test_page", "test_any_page", "test_example"},
+        ),
     ],
 )
 @pytest.mark.parametrize("edit", [Path.unlink, lambda file: file.write_text("edited = True")])
@@ -66,8 +80,8 @@ def test_an_earlier_test_runs_if_it_or_a_file_that_it_uses_differs(tmp_path, edi
     write_trees(tmp_path, SOURCES)
     edit(tmp_path / "current" / edited)
     files = [name for name in SOURCES if name.endswith(".pg") or "/test_" in name]
-    same = unchanged(files, tmp_path / "earlier", tmp_path / "current")
-    assert {Path(name).stem for name in files if name not in same} == rerun | {"test_page"}
+    changed = changes(files, tmp_path / "earlier", tmp_path / "current")
+    assert {Path(name).stem for name in changed} == rerun
 
 
 def test_a_file_that_only_the_harness_uses_makes_no_test_run_again(tmp_path):
@@ -75,27 +89,90 @@ def test_a_file_that_only_the_harness_uses_makes_no_test_run_again(tmp_path):
     (tmp_path / "current/python/tests/helper.py").write_text("edited = True")
     files = ["python/tests/test_a.py", "python/tests/sub/test_b.py"]
     trees = tmp_path / "earlier", tmp_path / "current"
-    assert unchanged(files, *trees) == set()
-    assert unchanged(files, *trees, ("python/tests/conftest.py",)) == {files[1]}
+    assert changes(files, *trees) == dict.fromkeys(files, Change.ELSEWHERE)
+    assert list(changes(files, *trees, ("python/tests/conftest.py",))) == [files[0]]
 
 
 @pytest.mark.parametrize(
-    ("current", "same"),
+    ("current", "change"),
     [
-        ("N = 1\n@pytest.mark.slow\ndef test_renamed():\n 'Why.'\n assert N  # why", True),
-        ("N = 1\ndef test_x(): assert N\ndef test_new(): ...", True),
-        ("N = 1\ndef test_x(): assert not N", False),
-        ("N = 2\ndef test_x(): assert N", False),
-        ("N = 1\n@pytest.mark.proof\ndef test_x(): assert N", False),
-        ("N = 1", False),
+        ("N = 1\n@pytest.mark.slow\ndef test_renamed():\n 'Why.'\n assert N  # why", None),
+        ("N = 1\ndef test_x(): assert N\ndef test_new(): ...", None),
+        ("N = 1\ndef test_x(): assert not N", Change.TEST),
+        ("N = 2\ndef test_x(): assert N", Change.FILE),
+        ("N = 1\n@pytest.mark.proof\ndef test_x(): assert N", Change.TEST),
+        ("N = 1", Change.TEST),
     ],
 )
-def test_a_moved_test_runs_again_only_if_its_code_differs(tmp_path, current, same):
+def test_a_moved_test_runs_again_only_if_its_code_differs(tmp_path, current, change):
     write_trees(tmp_path, {"python/tests/test_a.py": "N = 1\ndef test_x(): assert N"})
     (tmp_path / "current/python/tests/test_a.py").unlink()
     (tmp_path / "current/python/tests/test_moved.py").write_text(current)
-    tests = ["python/tests/test_a.py::test_x"]
-    assert bool(unchanged(tests, tmp_path / "earlier", tmp_path / "current")) == same
+    test = "python/tests/test_a.py::test_x"
+    assert changes([test], tmp_path / "earlier", tmp_path / "current").get(test) is change
+
+
+def write_tests(tree, file, count, mark=""):
+    names = [f"test_{n}" for n in range(count)]
+    (tree / file).write_text("".join(f"{mark}\ndef {name}(): ...\n" for name in names))
+    return [f"{file}::{name}" for name in names]
+
+
+def test_an_edited_helper_displaces_no_edited_test_and_stays_within_the_budget(tmp_path):
+    edited = write_tests(tmp_path, "test_edited.py", 10, "@pytest.mark.slow")
+    beside = write_tests(tmp_path, "test_beside.py", 1000)
+    users = write_tests(tmp_path, "test_users.py", 1000, "pytestmark = pytest.mark.slow")
+    long = write_tests(tmp_path, "test_long.py", 1000, "@pytest.mark.proof")
+    changed = dict.fromkeys(users + long, Change.ELSEWHERE) | dict.fromkeys(beside, Change.FILE)
+    drawn = draw(changed | dict.fromkeys(edited, Change.TEST), tmp_path, 30 * SLOW)
+    assert [[drawn[t] for t in tests if t in drawn] for tests in (edited, beside, users, long)] == [
+        [CASES_OF_AN_EDITED_TEST] * 10,
+        [None] * 10 * SLOW,
+        [1] * 10,
+        [],
+    ]
+
+
+def test_many_edited_tests_are_sampled_by_the_seed(tmp_path, monkeypatch):
+    changed = dict.fromkeys(write_tests(tmp_path, "test_a.py", 2 * BUDGET), Change.TEST)
+    drawn = draw(changed, tmp_path)
+    assert (len(drawn), draw(changed, tmp_path)) == (BUDGET, drawn)
+    monkeypatch.setattr("sampling.SEED", "another")
+    assert draw(changed, tmp_path) != drawn
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("most", "cases"), [("null", 5), ("1", 1), ("10", 5)])
+def test_the_cases_of_a_drawn_test_are_limited(pytester, most, cases):
+    pytester.makepyfile(
+        test_a="import pytest\n@pytest.mark.parametrize('n', range(5))\ndef test_x(n): ..."
+    )
+    limits = pytester.makefile(".json", f'{{"test_a.py::test_x": {most}}}')
+    flags = ["-p", "sampling", "-p", "most_cases", "--sample", f"--most-cases={limits}"]
+    done = pytester.runpytest(*flags, "-p", "no:django", "-p", "no:asyncio")
+    assert done.parseoutcomes()["passed"] == cases
+
+
+def test_only_the_full_form_runs_spark_and_the_cases_of_proof(monkeypatch, tmp_path):
+    files = ["pgtap/a.pg", "python/tests/test_a.py", "python/tests/spark/test_b.py"]
+    monkeypatch.setattr(behaviour, "make_tree", lambda tree, code: None)
+    monkeypatch.setattr(behaviour, "tests_by_file", lambda tree: {file: [file] for file in files})
+    monkeypatch.setattr(behaviour.path_list, "read", lambda file: [])
+
+    def words_of_commands(*flags):
+        words = set()
+
+        def run(command, env=None, **_):
+            words.update(command, ["PGBATON_PROOF"] if env and env["PGBATON_PROOF"] else [])
+            return subprocess.CompletedProcess(command, 0)
+
+        monkeypatch.setattr(behaviour, "subprocess", SimpleNamespace(run=run))
+        monkeypatch.setattr(sys, "argv", ["behaviour.py", "--output", str(tmp_path), *flags])
+        behaviour.main()
+        return words & {*files, "--sample", "not proof", "PGBATON_PROOF"}
+
+    assert words_of_commands() == {*files[:2], "--sample", "not proof"}
+    assert words_of_commands("--all") == {*files, "PGBATON_PROOF"}
 
 
 @pytest.mark.slow
