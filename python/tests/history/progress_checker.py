@@ -1,0 +1,338 @@
+"""Checks a recorded history against the rule of progress in docs/guarantees.md. A pure function.
+
+It follows the first job of each lane, since the bound for the later ones follows from theirs. A
+claim *passes* that job if the job is not held, and the claim brings one that the documented order
+does not put ahead of it, although the worker takes both or they share a limit. A claim starts at
+most its worker's capacity and claim_ahead, so a bound on such claims is a bound on starts.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from progress_plan import TICK, Limit, Plan, Subscription, Worker
+
+NOTICE = 120
+"""A due time is noticed this much later, since a busy session looks ten times a second."""
+LONGEST_IDLE = 1200
+"""A worker looks at least once a second for the jobs that send it no notification."""
+LONGEST_OFFER = 250
+"""How long a limit may be kept for a worker before the server knows that it is dead."""
+
+PASSED, LOST_LIMIT = "passed by its worker", "passed under a shared limit"
+IDLE, EARLY, NEEDLESS_YIELD = "left beside a free slot", "listed early", "kept for nobody"
+FOR_READERS = ("registered", "ended")
+"""Events that no rule needs."""
+
+
+class Lane(NamedTuple):
+    queue: str
+    job_type: str
+    tenant: str | None
+    priority: int
+
+
+class Fault(NamedTuple):
+    rule: str
+    lane: Lane
+    text: str
+    size: int
+
+
+@dataclass(eq=False)
+class Job:
+    """A job and its replacements."""
+
+    id: int
+    lane: Lane
+    key: str | None
+    parent: Job | None
+    free_at: int
+    """When it became due and had no job to wait for, as far as that is known yet."""
+    is_delayed: bool
+    worker: str | None = None
+    is_done: bool = False
+    is_retry: bool = False
+    ends_backlog: bool = False
+    """It waited for a job of its own key and type."""
+    passes: int = 0
+    lost_slots: int = 0
+    idle_for: int = 0
+
+
+def faults_of(plan: Plan, history: list[dict]) -> list[Fault]:
+    """The worst fault of each rule and lane."""
+    checker, events = Checker(plan, history), defaultdict(list)
+    for event in history:
+        if event["what"] not in FOR_READERS:
+            events[event["at"]].append(event)
+    for checker.now in range(0, history[-1]["at"] + 1, TICK):
+        for event in events[checker.now]:
+            facts = {name: value for name, value in event.items() if name not in ("at", "what")}
+            getattr(checker, f"on_{event['what']}")(**facts)
+        checker.check_idle_slots()
+    return list(checker.faults.values())
+
+
+class Checker:
+    def __init__(self, plan: Plan, history: list[dict]) -> None:
+        self.now = 0
+        self.faults: dict[tuple, Fault] = {}
+        self._queues = {queue.name: queue for queue in plan.queues}
+        self._workers = {worker.name: worker for worker in plan.workers}
+        self._turns = Counter(
+            priority
+            for *_, priority in {
+                (event["queue"], event["job_type"], event["tenant"], event["priority"])
+                for event in history
+                if event["what"] == "enqueued" and event.get("tenant")
+            }
+        )
+        self._jobs: dict[int, Job] = {}
+        self._unblocked: dict[Lane, list[Job]] = defaultdict(list)
+        """Unclaimed jobs that wait for no other job."""
+        self._blocked: dict[Job, list[Job]] = defaultdict(list)
+        """By the job that they wait for."""
+        self._keys: dict[tuple, list[Job]] = defaultdict(list)
+        self._claimed: list[Job] = []
+        self._starts: dict[tuple, list[int]] = defaultdict(list)
+        self._paused: set[tuple] = set()
+        self._up: set[str] = set()
+        self._unnoticed_deaths = 0
+        self._offer_ends_at = -1
+
+    def most_passes(self, lane: Lane) -> int:
+        """A claim for each turn of a tenant and one for each worker, and as many again, since
+        tenants alternate with the queues that have none."""
+        return 2 * (self._turns[lane.priority] + len(self._workers))
+
+    # Events
+
+    def on_enqueued(
+        self, job, queue, job_type, priority, tenant=None, key=None, parent=None, delay=0
+    ) -> None:
+        lane = Lane(queue, job_type, tenant, priority)
+        new = Job(job, lane, key, self._jobs.get(parent), self.now + delay, bool(delay))
+        self._jobs[job] = new
+        if key:
+            self._keys[queue, key].append(new)
+            if earlier := self._keys[queue, key][-2:-1]:
+                new.parent = earlier[0]
+                new.ends_backlog = new.parent.lane.job_type == job_type
+        if new.parent and not new.parent.is_done:
+            self._blocked[new.parent].append(new)
+        else:
+            self._unblocked[lane].append(new)
+
+    def on_replaced(self, job, by) -> None:
+        self._jobs[by] = self._jobs.pop(job)
+        self._jobs[by].id = by
+
+    def on_completed(self, job) -> None:
+        done = self._end(job)
+        done.is_done = True
+        if done.key:
+            self._keys[done.lane.queue, done.key].remove(done)
+        for successor in self._blocked.pop(done, ()):
+            successor.free_at = max(successor.free_at, self.now)
+            self._unblocked[successor.lane].append(successor)
+
+    def on_failed(self, job, delay) -> None:
+        failed = self._end(job)
+        failed.free_at, failed.is_delayed, failed.is_retry = self.now + delay, True, True
+        failed.passes = failed.lost_slots = 0
+        self._unblocked[failed.lane].append(failed)
+
+    def on_unstarted(self, job) -> None:
+        returned = self._end(job)
+        self._unblocked[returned.lane].insert(0, returned)
+
+    def on_paused(self, queue, tenant) -> None:
+        self._paused.add((queue, tenant))
+
+    def on_resumed(self, queue, tenant) -> None:
+        self._paused.remove((queue, tenant))
+        for job in self._first_jobs():
+            if job.lane.queue == queue and tenant in (None, job.lane.tenant):
+                job.passes = job.lost_slots = 0
+
+    def on_up(self, worker) -> None:
+        self._up.add(worker)
+
+    def on_dead(self, worker) -> None:
+        self._up.remove(worker)
+        self._unnoticed_deaths += 1
+
+    def on_absent(self, worker) -> None:
+        self._up.remove(worker)
+
+    def on_claimed(self, worker, jobs) -> None:
+        claimer, taken = self._workers[worker], [self._jobs[job] for job in jobs]
+        self._check_lists(claimer, taken)
+        for job in self._first_jobs():
+            if job not in taken and not self._is_paused(job.lane):
+                self._count_passes(job, claimer, taken)
+        for job in taken:
+            self._unblocked[job.lane].remove(job)
+            self._claimed.append(job)
+            job.worker, job.idle_for = worker, 0
+            for scope, _ in self._limits(job.lane):
+                self._starts[scope].append(self.now)
+        self._check_yield(claimer)
+
+    def _end(self, job: int) -> Job:
+        ended = self._jobs[job]
+        self._claimed.remove(ended)
+        ended.worker = None
+        return ended
+
+    # Rules
+
+    def _count_passes(self, job: Job, claimer: Worker, taken: list[Job]) -> None:
+        is_own = self._would_take(claimer, job)
+        rivals = [one for one in taken if is_own or self._shared_scopes(job, one)]
+        ahead = [one for one in rivals if one.lane.priority > job.lane.priority]
+        # These are finitely many. Each may bring its own round of turns, so the count starts again.
+        if older := [one for one in rivals if self._is_older(one, job)]:
+            job.passes = job.lost_slots = 0
+        ahead += older
+        behind = [one for one in rivals if one not in ahead]
+        if not any(self._has_room(job, ahead, self._shared_scopes(job, one)) for one in behind):
+            return
+        if is_own:
+            job.passes += 1
+        elif any(self._would_take(one, job) for one in self._idle_listeners()):
+            job.lost_slots += 1
+        else:  # the exception: its workers only poll, or are kept full
+            job.passes = job.lost_slots = 0
+        count, most = job.passes + job.lost_slots, self.most_passes(job.lane)
+        if count > most:
+            rule = PASSED if job.passes > job.lost_slots else LOST_LIMIT
+            self._report(
+                rule, job.lane, f"{count} claims had passed job {job.id}; {most} may", count
+            )
+
+    def _check_lists(self, claimer: Worker, taken: list[Job]) -> None:
+        for job in taken:
+            subscription = self._subscription(claimer, job)
+            if subscription and subscription.max_wait:
+                listed = [one for one in self._list_of(job) if one.free_at <= self.now]
+                if len(listed) < subscription.min_jobs and not any(
+                    one.ends_backlog or self._ends_wait(one, subscription) for one in listed
+                ):
+                    text = f"job {job.id} waited only {self.now - job.free_at} ms for a short list"
+                    self._report(EARLY, job.lane, text)
+
+    def _check_yield(self, claimer: Worker) -> None:
+        """A claim may leave a limit unused for an idle worker, and once for a dead one."""
+        if not self._has_free_slot(claimer):
+            return
+        waiting = [job for job in self._first_jobs(notice=0) if not self._is_paused(job.lane)]
+        idle = [one for one in self._idle_listeners() if one is not claimer]
+        wanted = [job for job in waiting if any(self._subscription(one, job) for one in idle)]
+        for job in waiting:
+            is_left = self._limits(job.lane) and self._is_due(job) and self._has_room(job)
+            if not (is_left and self._would_take(claimer, job)):
+                continue
+            if self.now <= self._offer_ends_at or any(self._shared_scopes(job, o) for o in wanted):
+                continue
+            if self._unnoticed_deaths:
+                self._unnoticed_deaths -= 1
+                self._offer_ends_at = self.now + LONGEST_OFFER
+            else:
+                text = f"{claimer.name} did not get job {job.id}, though no idle worker had a job"
+                self._report(NEEDLESS_YIELD, job.lane, text)
+
+    def check_idle_slots(self) -> None:
+        """Measured on the simulated clock, since there may be no starts to count."""
+        for job in self._first_jobs():
+            could_start = (
+                not self._is_paused(job.lane)
+                and self._has_room(job)
+                and any(
+                    self._has_free_slot(one) and self._would_take(one, job)
+                    for one in self._workers.values()
+                )
+            )
+            job.idle_for = job.idle_for + TICK if could_start else 0
+            if job.idle_for > LONGEST_IDLE:
+                self._report(
+                    IDLE, job.lane, f"job {job.id} could start for {job.idle_for} ms", job.idle_for
+                )
+
+    def _report(self, rule: str, lane: Lane, text: str, size: int = 0) -> None:
+        if (rule, lane) not in self.faults or size > self.faults[rule, lane].size:
+            self.faults[rule, lane] = Fault(rule, lane, f"at {self.now} ms {text}", size)
+
+    # The state
+
+    def _is_due(self, job: Job, notice: int = NOTICE) -> bool:
+        return job.free_at + notice * job.is_delayed <= self.now
+
+    def _first_jobs(self, notice: int = NOTICE) -> Iterator[Job]:
+        for jobs in self._unblocked.values():
+            if due := [job for job in jobs if self._is_due(job, notice)]:
+                yield min(due, key=lambda job: job.free_at)
+
+    def _is_older(self, other: Job, job: Job) -> bool:
+        """A tenant's jobs go by age only within their lane."""
+        goes_by_age = other.lane == job.lane or other.lane.tenant is None
+        is_equal = other.lane.priority == job.lane.priority
+        return goes_by_age and is_equal and other.free_at <= job.free_at + NOTICE * job.is_delayed
+
+    def _is_paused(self, lane: Lane) -> bool:
+        return bool({(lane.queue, None), (lane.queue, lane.tenant)} & self._paused)
+
+    def _limits(self, lane: Lane) -> list[tuple[tuple, Limit]]:
+        """Each with its scope: a queue, and a tenant or None."""
+        if not (queue := self._queues.get(lane.queue)):
+            return []
+        limits = ((lane.queue, None), queue.limit), ((lane.queue, lane.tenant), queue.tenant_limit)
+        return [(scope, limit) for scope, limit in limits if limit]
+
+    def _shared_scopes(self, job: Job, other: Job) -> set[tuple]:
+        return dict(self._limits(job.lane)).keys() & dict(self._limits(other.lane)).keys()
+
+    def _has_room(self, job: Job, starting=(), proven=()) -> bool:
+        """Whether its limits admit it after `starting`. Another job got past those in `proven`."""
+        for scope, limit in self._limits(job.lane):
+            new = sum(scope in self._shared_scopes(job, one) for one in starting)
+            running = sum(scope in self._shared_scopes(job, one) for one in self._claimed)
+            recent = sum(at >= self.now - limit.rate_interval for at in self._starts[scope])
+            if scope not in proven and (
+                (limit.max_running and running + new >= limit.max_running)
+                or (limit.rate_count and recent + new >= limit.rate_count)
+            ):
+                return False
+        return True
+
+    def _has_free_slot(self, worker: Worker) -> bool:
+        held = sum(job.worker == worker.name for job in self._claimed)
+        return worker.name in self._up and held < worker.capacity
+
+    def _idle_listeners(self) -> list[Worker]:
+        return [one for one in self._workers.values() if one.listens and self._has_free_slot(one)]
+
+    def _subscription(self, worker: Worker, job: Job) -> Subscription | None:
+        return next((one for one in worker.subscriptions if one.matches(*job.lane[:2])), None)
+
+    def _would_take(self, worker: Worker, job: Job) -> bool:
+        """Whether it subscribes to the job, and has no reason to let its list fill."""
+        subscription = self._subscription(worker, job)
+        if not (subscription and subscription.max_wait):
+            return bool(subscription)
+        listed = [one for one in self._list_of(job) if one.lane == job.lane and self._is_due(one)]
+        is_full = len(listed) >= subscription.min_jobs
+        return is_full or self._ends_wait(job, subscription, NOTICE)
+
+    def _list_of(self, job: Job) -> list[Job]:
+        lanes = [lane for lane in self._unblocked if lane[:2] == job.lane[:2]]
+        return [one for lane in lanes for one in self._unblocked[lane]]
+
+    def _ends_wait(self, job: Job, subscription: Subscription, grace: int = 0) -> bool:
+        has_backlog = bool(job.key) and len(self._keys[job.lane.queue, job.key]) > 1
+        is_overdue = job.free_at + subscription.max_wait + grace <= self.now
+        return has_backlog or job.is_retry or is_overdue

@@ -1,0 +1,112 @@
+"""No job starves while a flood continues, in drawn plans and in those that once failed."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from dataclasses import asdict, replace
+
+import pytest
+from progress_checker import faults_of
+from progress_plan import (
+    DEEP,
+    FLOODED,
+    LISTED,
+    SINGLE,
+    TICK,
+    Limit,
+    Plan,
+    Queue,
+    Source,
+    Subscription,
+    Worker,
+    draw_plan,
+)
+from progress_run import play
+from sampling import SEED, seeded
+
+pytestmark = pytest.mark.slow
+
+DRAWS_IN_CI, DRAWS = 5, 200
+
+FLOOD = Source("flood", "work", FLOODED)
+TENANTS_FLOOD = replace(FLOOD, tenant="acme", depth=DEEP)
+URGENT = Source("single", "work", SINGLE, priority=200, every=300)
+TENANTS_MAIL = Source("single", "work", SINGLE, "acme", every=300)
+IMPORTER = Worker("importer", (Subscription("work", FLOODED),))
+MAILER = Worker("mailer", (Subscription("work", SINGLE),), lag=TICK)
+LISTS = Subscription("work", LISTED, min_jobs=4, max_wait=300)
+EXPORTER = Worker("exporter", (LISTS, *IMPORTER.subscriptions), capacity=4)
+LIMITED = Queue("work", limit=Limit(max_running=2))
+LIMITED_TENANTS = Queue("work", has_tenants=True, tenant_limit=Limit(max_running=2))
+
+# The smallest plans of the combinations that have starved jobs, so that CI need not draw them.
+PLANS = {
+    "a queue's limit and two workers": Plan((LIMITED,), (FLOOD, URGENT), (IMPORTER, MAILER)),
+    "a queue's rate and two workers": Plan(
+        (Queue("work", limit=Limit(rate_count=8)),), (FLOOD, URGENT), (IMPORTER, MAILER)
+    ),
+    "a tenant's limit and two workers": Plan(
+        (LIMITED_TENANTS,), (TENANTS_FLOOD, replace(URGENT, tenant="acme")), (IMPORTER, MAILER)
+    ),
+    "a tenant's limit, equal priorities and two workers": Plan(
+        (LIMITED_TENANTS,), (TENANTS_FLOOD, TENANTS_MAIL), (IMPORTER, MAILER)
+    ),
+    "a tenant's limit, equal priorities and one worker": Plan(
+        (LIMITED_TENANTS,),
+        (TENANTS_FLOOD, TENANTS_MAIL),
+        (Worker("both", (Subscription("work"),), 4),),
+    ),
+    "a tenant's flood and another queue": Plan(
+        (Queue("work", has_tenants=True), Queue("chores")),
+        (TENANTS_FLOOD, Source("single", "chores", SINGLE, every=300)),
+        (Worker("both", (Subscription("work"), Subscription("chores"))),),
+    ),
+    "replacements and a list": Plan(
+        (Queue("work"),), (FLOOD, Source("replaced", "work", LISTED, every=100)), (EXPORTER,)
+    ),
+    "later steps of keys and a list": Plan(
+        (Queue("work", "fifo"),), (FLOOD, Source("steps", "work", LISTED, every=900)), (EXPORTER,)
+    ),
+    **{
+        f"a limit and a worker that is {mishap}": Plan(
+            (LIMITED,),
+            (FLOOD, URGENT),
+            (IMPORTER, replace(MAILER, mishap=mishap, period=(100, 9000))),
+        )
+        for mishap in ("absent", "full", "dead")
+    },
+}
+
+
+def check(plan: Plan, rng, dsn: str, folder) -> Counter:
+    """Returns how often each kind of event occurred."""
+    history = play(plan, dsn, rng)
+    if faults := faults_of(plan, history):
+        file = folder / "history.jsonl"
+        file.write_text("".join(f"{json.dumps(line)}\n" for line in (asdict(plan), *history)))
+        lines = [f"{fault.rule}: {fault.text} ({fault.lane})" for fault in faults]
+        pytest.fail("\n".join([*lines, f"PGBATON_SEED={SEED}. The plan and history are in {file}"]))
+    return Counter(event["what"] for event in history)
+
+
+@pytest.mark.parametrize("name", PLANS)
+def test_no_job_starves_in_a_known_combination(name, dsn, tmp_path):
+    events = check(replace(PLANS[name], length=2400), seeded(name), dsn, tmp_path)
+    assert events["completed"] > 30
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize(
+    "draw",
+    [pytest.param(n, marks=() if n < DRAWS_IN_CI else pytest.mark.proof) for n in range(DRAWS)],
+)
+def test_no_job_starves_in_a_drawn_plan(draw, dsn, tmp_path):
+    rng = seeded(f"progress {draw}")
+    assert check(draw_plan(rng), rng, dsn, tmp_path)["completed"]
+
+
+def test_a_seed_decides_the_history(make_database, template):
+    plan = replace(PLANS["a tenant's limit and two workers"], length=600)
+    first, second = (play(plan, make_database(template), seeded("twice")) for _ in range(2))
+    assert first == second
