@@ -18,7 +18,7 @@ from typing import Any
 import psycopg
 
 from pgbaton import Client
-from worker_matrix.judge import Evidence
+from worker_matrix.judge import Evidence, starts_ahead
 from worker_matrix.log import Call, Log, write
 from worker_matrix.modes import MAX_WAIT, Mode
 
@@ -101,6 +101,11 @@ class Case:
 
         return self.until(what, is_met)
 
+    def has_had_its_turn(self, key: str) -> bool:
+        """Whether the job of a key has started, or is known to break the rule of progress."""
+        count, has_started = starts_ahead(self.log, key)
+        return has_started or count > self.mode.most_starts_ahead
+
     def calls(self) -> list[Call]:
         return list(self.log.calls.values())
 
@@ -141,6 +146,10 @@ class Case:
         self.jobs.add(job)
         return job
 
+    def enqueue_errand(self, key: str, priority: int = 100, **payload) -> int:
+        """A chore in the queue of the orders, with a job type of its own."""
+        return self.client.enqueue_job("orders", payload, priority, key, "errand")
+
     def send_lone_job(self) -> None:
         """Returns when some worker has run a new job of a new key."""
         self.until_accepted("a lone job", [self.enqueue_one(f"lone {len(self.jobs)}")])
@@ -178,6 +187,8 @@ class Case:
         has_chores: bool = False,
         periodic_task: dict | None = None,
         max_wait: float = MAX_WAIT,
+        has_errands: bool = False,
+        has_orders: bool = True,
         **options,
     ) -> None:
         """`options` replace those of the mode. `max_wait` is for handlers that have one."""
@@ -186,7 +197,9 @@ class Case:
             "dsn": self.dsn,
             "folder": str(self.folder),
             "mode": self.mode.name,
+            "has_orders": has_orders,
             "has_chores": has_chores,
+            "has_errands": has_errands,
             "periodic_task": periodic_task,
             "max_wait": max_wait,
             "options": options,

@@ -10,12 +10,13 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta
+from functools import partial
 
 from outages import outage
 
 from worker_matrix.case import DUE, KEYS, Case
 from worker_matrix.judge import SLACK
-from worker_matrix.modes import LIST_SIZE, PLAIN, Mode
+from worker_matrix.modes import LIST_SIZE, MAX_WAIT, PLAIN, Mode
 
 LONG = 13
 """Seconds. Longer than the timers of the worker and the server, and shorter than the lease."""
@@ -300,6 +301,84 @@ def backlog_on_few_keys(case):
     case.until_accepted("the jobs that have others behind them", jobs[-2])
     case.stop("first")
     case.start("second")
+
+
+# Floods. Once a job is noted as first in line, judge.py counts the starts before its own.
+
+
+@event("plain")
+def flood_under_a_limit_that_another_worker_needs(case):
+    case.client.set_queue_limits("orders", max_running=1 if case.mode.has_one_key else 2)
+    case.start("second", has_errands=True, has_orders=False)
+    first = case.enqueue_errand("first errand")
+    case.until("the second worker", lambda: case.log.notes("chore ended", id=first))
+    case.set_receiver(seconds=0.05)
+    case.start("first")
+    for key in ("urgent 1", "urgent 2", "urgent 3"):
+        enough = len(case.calls()) + 10
+        case.under_backlog_until("the flood", lambda enough=enough: len(case.calls()) >= enough)
+        case.enqueue_errand(key, priority=200, name=key)
+        case.note("first in line", key=key)
+        case.under_backlog_until("the urgent job", partial(case.has_had_its_turn, key))
+    case.client.set_queue_limits("orders")
+    case.set_receiver()
+
+
+@event("plain", applies_to=lambda mode: not mode.has_one_key)
+def flood_of_tenants_beside_another_queue(case):
+    """Each job has its own key, so the whole flood is older than the chore."""
+    case.use_tenants()
+    case.enqueue(keys=2 * case.mode.most_starts_ahead, each=1, name="flood")
+    case.client.enqueue_job("chores", {"name": "late"})
+    case.note("first in line", key="late")
+    case.start("first", has_chores=True)
+    case.until("the chore", partial(case.has_had_its_turn, "late"))
+
+
+def flood_with_chores_until_start(case: Case, key: str, meanwhile=lambda: None) -> None:
+    """The key's job is free to join a list, which no other job will fill."""
+    is_in_line, overdue_at = False, time.monotonic() + MAX_WAIT
+    backlog = "select from pgbaton.live_jobs where queue = 'chores' and state = 'pending' limit 1"
+
+    def keep_flooding() -> bool:
+        nonlocal is_in_line
+        meanwhile()
+        if not case.conn.execute(backlog).rowcount:
+            case.client.enqueue_batch("chores", [{"seconds": 0.05}] * 30)
+        if not is_in_line and time.monotonic() > overdue_at:
+            is_in_line = True
+            case.note("first in line", key=key)
+        return case.has_had_its_turn(key)
+
+    case.until(f"the job of {key}", keep_flooding)
+
+
+@event("waiting_lists", applies_to=waits_for_lists)
+def replacements_during_a_flood(case):
+    def replace():
+        options = {"job_type": "0", "dedup_id": "sensor", "on_duplicate": "replace"}
+        case.client.enqueue_job("orders", singleton_key="sensor", **options)
+
+    case.start("first", has_chores=True)
+    case.begin_chore("a first job")
+    replace()
+    flood_with_chores_until_start(case, "sensor", replace)
+
+
+@event("waiting_lists", applies_to=waits_for_lists)
+def later_step_of_a_key_during_a_flood(case):
+    """The step before it takes longer than max_wait."""
+    case.start("first", has_chores=True, has_errands=True)
+    with case.conn.transaction():
+        first = case.enqueue_errand("order", seconds=1.5 * MAX_WAIT)
+        case.enqueue_one("order")
+    case.until("the first step", lambda: case.states()[first] == "completed")
+    flood_with_chores_until_start(case, "order")
+    (ended,) = case.log.notes("chore ended", id=first)
+    waited = case.until("the later step", case.calls)[0].at - ended["at"]
+    assert waited >= 0.9 * MAX_WAIT or not case.mode.has_max_wait, (
+        f"the later step waited only {waited:.2f} s for its list"
+    )
 
 
 # A receiver that refuses

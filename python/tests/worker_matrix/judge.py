@@ -147,6 +147,24 @@ def a_list_keeps_to_its_options(seen: Evidence) -> Iterator[str]:
             yield "a list had two jobs of one key"
 
 
+def starts_ahead(log: Log, key: str) -> tuple[int, bool]:
+    """How many jobs started between the note `first in line` of a key and its job, and whether
+    that has started. A chore has its name in place of a key."""
+    starts = [(call.began, job.key) for call in log.calls.values() for job in call.jobs]
+    starts += [(note["line"], note["name"]) for note in log.notes("chore began")]
+    first = min((line for line, other in starts if other == key), default=inf)
+    since = min((note["line"] for note in log.notes("first in line", key=key)), default=inf)
+    return sum(since < line < first for line, _ in starts), first < inf
+
+
+def a_job_starts_while_a_flood_continues(seen: Evidence) -> Iterator[str]:
+    most = seen.mode.most_starts_ahead
+    for note in seen.log.notes("first in line"):
+        count, _ = starts_ahead(seen.log, note["key"])
+        if count > most:
+            yield f"{count} jobs started before that of {note['key']}, and {most} may"
+
+
 RULES = (
     every_job_arrives_and_only_bad_ones_fail,
     only_a_crash_repeats_jobs,
@@ -157,6 +175,7 @@ RULES = (
     a_first_attempt_has_the_run_at_of_its_enqueue,
     nothing_starts_during_a_pause,
     a_list_keeps_to_its_options,
+    a_job_starts_while_a_flood_continues,
 )
 
 

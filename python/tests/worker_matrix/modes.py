@@ -14,6 +14,8 @@ KEY_BATCH_SIZE = 10
 MAX_WAIT = 1.0
 CLAIM_AHEAD = 200
 """The worker's default."""
+WAKING_STARTS = 150
+"""Starts that a busy machine may let pass while it wakes a worker: seconds, in a limited queue."""
 
 
 @dataclass(frozen=True)
@@ -75,6 +77,11 @@ class Mode:
     @property
     def has_max_wait(self) -> bool:
         return any(handler.has_max_wait for handler in self.handlers)
+
+    @property
+    def most_starts_ahead(self) -> float:
+        """The bound of the rule of progress: the jobs that a worker has, and one more claim."""
+        return 2 * (self.capacity + self.allows("jobs_in_a_crash")) + WAKING_STARTS
 
     def allows(self, what: str) -> float:
         """The sum of a field of its allowances."""

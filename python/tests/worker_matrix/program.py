@@ -45,17 +45,18 @@ def add_handler(worker: Worker, job_type: str, handler: Handler) -> None:
         )(receiver.send_async if is_async else receiver.send)
 
 
+def chore(job):
+    write(FOLDER, "chore began", id=job.id, name=job.payload.get("name"))
+    leaked.append(b"x" * job.payload.get("leaks", 0))
+    time.sleep(job.payload.get("seconds", 0))
+    if job.payload.get("waits"):
+        receiver.wait_at_gate()
+    write(FOLDER, "chore ended", id=job.id)
+
+
 def add_chores(worker: Worker) -> None:
     """Ordinary handlers beside those of the mode."""
-
-    @worker.handler("chores")
-    def chore(job):
-        write(FOLDER, "chore began", id=job.id)
-        leaked.append(b"x" * job.payload.get("leaks", 0))
-        time.sleep(job.payload.get("seconds", 0))
-        if job.payload.get("waits"):
-            receiver.wait_at_gate()
-        write(FOLDER, "chore ended", id=job.id)
+    worker.handler("chores")(chore)
 
     @worker.handler("chores", "in the loop")
     async def chore_in_the_loop(job):
@@ -83,8 +84,10 @@ def main() -> None:
     if headroom := options.pop("memory_headroom", None):
         options["max_memory"] = resident_memory() + headroom
     worker = Worker(SETUP["dsn"], worker_id=NAME, **options)
-    for index, handler in enumerate(MODE.handlers):
+    for index, handler in enumerate(MODE.handlers if SETUP["has_orders"] else ()):
         add_handler(worker, str(index), handler)
+    if SETUP["has_errands"]:
+        worker.handler("orders", "errand")(chore)
     if SETUP["has_chores"]:
         add_chores(worker)
     if SETUP["periodic_task"]:

@@ -14,6 +14,8 @@ pytestmark = pytest.mark.slow
 KILL = {"what": "killed", "worker": "first"}
 PAUSE = {"what": "paused", "at": 0, "keys": None}
 RESUME = {"what": "resuming", "at": 100}
+IN_LINE = {"what": "first in line", "key": "late"}
+MOST_AHEAD = MODES["plain"].most_starts_ahead
 
 
 def call(*ids, worker="first", at=0, key="a", is_accepted=True, **seen):
@@ -60,6 +62,14 @@ def repeated_by_a_crash(count):
     return [*run("first"), KILL, *run("second")]
 
 
+def flood(count):
+    return calls(*range(1, count + 1))
+
+
+def chores(count, name=None):
+    return [{"what": "chore began", "name": name}] * count
+
+
 REWIND = [*calls(1, 2, 3), KILL, *calls(1, 2, 3, worker="second")]
 FAULTS = {
     judge.every_job_arrives_and_only_bad_ones_fail: [
@@ -82,6 +92,11 @@ FAULTS = {
     judge.a_first_attempt_has_the_run_at_of_its_enqueue: [{"lines": call(1, run_at=5)}],
     judge.nothing_starts_during_a_pause: [{"lines": [PAUSE, *call(1, at=3.5), RESUME]}],
     judge.a_list_keeps_to_its_options: [{"lines": call(1, 2), "mode": "lists"}],
+    judge.a_job_starts_while_a_flood_continues: [
+        {"lines": [IN_LINE, *flood(MOST_AHEAD + 1), *call(0, key="late")]},
+        {"lines": [IN_LINE, *flood(MOST_AHEAD), *chores(1), *chores(1, "late")]},
+        {"lines": [IN_LINE, *chores(MOST_AHEAD + 1)]},
+    ],
 }
 
 
@@ -101,6 +116,9 @@ def test_a_rule_notices_its_faults(rule):
         {"lines": REWIND, "mode": "key_batches"},
         {"lines": [PAUSE, *call(1, at=3.5), RESUME], "mode": "key_batches"},
         {"lines": [PAUSE | {"keys": ["b"]}, *call(1, at=50), RESUME]},
+        {"lines": [*chores(9), IN_LINE, *flood(MOST_AHEAD), *call(0, key="late"), *chores(9)]},
+        {"lines": [*chores(1, "late"), IN_LINE, *flood(MOST_AHEAD + 1)]},
+        {"lines": [IN_LINE, *flood(MOST_AHEAD + 1), *chores(1, "late")], "mode": "claiming_ahead"},
     ],
 )
 def test_allowed_behaviour_breaks_no_rule(allowed):
