@@ -645,12 +645,18 @@ def attempts_rise(history: History) -> list[str]:
 def may_have_skipped_locks(history, begin, end, seen_at):
     """Whether a claim overlapped another whose work was rolled back, or uncommitted at seen_at.
 
-    Claims skip locked rows, so such a claim proves nothing about the jobs that it left.
+    Claims skip locked rows, so such a claim proves nothing about the jobs that it left. One that
+    asks ahead rolls back by itself if it meets a job that may not wait in a worker.
     """
     return any(
         other.begin < end
         and begin < (other.end or other.begin + STUCK_SECONDS)
-        and (other.end is None or other.end > seen_at or other.error == "40001")
+        and (
+            other.end is None
+            or other.end > seen_at
+            or other.error == "40001"
+            or (other.args.get("ahead") and other.begin != begin)
+        )
         for other in history.named("claim_job_batch", "run_maintenance")
     )
 
@@ -676,6 +682,9 @@ def nothing_stuck(history: History) -> list[str]:
         now = {tuple(row) for row in probe.result}
         since = {what: since[what] + unobserved if what in since else probe.end for what in now}
         for what, first in since.items():
+            # A job that was claimed and given back between two probes looks as if it had waited.
+            starts = history.claims_of_job.get(what[2], [])
+            first = max([first, *(c.end for c in starts if c.begin < probe.end)])
             claims = hungry[what[0]]
             place = bisect_left(claims, (first + STUCK_SECONDS, 0.0))
             if what in broken or any(

@@ -479,6 +479,31 @@ def test_a_short_claim_beside_another_claim(story, end, error, expected):
     assert story.broken() == expected
 
 
+@pytest.mark.parametrize(("ahead", "expected"), [(0, {"nothing_stuck"}), (2, set())])
+def test_a_short_claim_beside_one_that_asks_ahead(story, ahead, expected):
+    waiting = [["block", "k", 1, 0, "ready"]]
+    while story.now < 10:
+        story.call("probe", result=waiting)
+    story.claim()
+    story.call("probe", result=waiting)
+    args = {"queues": ["standard"], "size": 1, "ahead": ahead}
+    story.calls.append(Call("bob", "claim_job_batch", 8, 11, args, []))
+    assert story.broken() == expected
+
+
+@pytest.mark.parametrize(("rounds", "expected"), [(1, set()), (3, {"nothing_stuck"})])
+def test_a_job_that_was_given_back_waits_anew(story, rounds, expected):
+    waiting = [["block", "k", 1, 0, "ready"]]
+    while story.now < 10:
+        story.call("probe", result=waiting)
+    args = {"jobs": [1], "token": story.claim(1)}
+    story.call("release_jobs", args=args, result=[[1, "ok"]])
+    for _ in range(rounds):
+        story.claim()
+        story.call("probe", result=waiting)
+    assert story.broken() == expected
+
+
 @pytest.mark.parametrize(("claims", "expected"), [(1, set()), (4, {"nothing_stuck"})])
 def test_a_stall_or_an_outage_does_not_count_as_waiting(story, claims, expected):
     waiting = [["block", "k", 1, 0, "ready"]]
