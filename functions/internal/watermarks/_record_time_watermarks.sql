@@ -10,8 +10,9 @@ returns void
 language plpgsql volatile
 as $$
 declare
-    -- A transaction commits some time after it reads the clock. Two seconds cover most; _sweep finds the rest.
-    v_bound constant timestamptz := at - interval '2 seconds';
+    -- A transaction commits some time after it reads the clock. The guarantees allow it five seconds; _sweep finds
+    -- the rest.
+    v_bound constant timestamptz := at - interval '5 seconds';
     v_due_bound timestamptz := v_bound;
     v_lease_bound timestamptz := v_bound;
     v_below_xid xid8;
