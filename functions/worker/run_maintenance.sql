@@ -5,10 +5,11 @@
 -- queue-restricted role sees only which steps failed. It also takes this minute's samples for queue_history.
 --
 -- It does nothing while another session is running it, while sequences are behind, or on a logical subscriber. With
--- once_a_minute, which each Worker passes, it also does nothing if it has already run in the current clock minute. Call
--- it in its own transaction, under READ COMMITTED. Retention takes up to five seconds of a call, or a third of
--- statement_timeout; a step that reaches the timeout fails alone. Under transaction_timeout each step takes a share of
--- the time that is left, and the next call continues.
+-- once_a_minute, which each Worker passes, it also does nothing if it has already run in the current clock minute and
+-- left no work. Call it in its own transaction, under READ COMMITTED. Retention takes up to five seconds of a call.
+-- Under statement_timeout or transaction_timeout each step takes a share of the time that is left. A step that still
+-- reaches statement_timeout fails alone, and takes smaller batches in the next calls. Steps that left work are listed
+-- under unfinished; call again soon to continue them.
 --
 -- Steps, and the rows within a step, are independent, and wait at most 200 ms for a lock. A failure does not affect the
 -- others: it is listed under failed with its SQLSTATE and message, and health() warns until it succeeds. A failed row
@@ -32,12 +33,18 @@ declare
     v_failed jsonb;
     v_step text;
     v_result jsonb;
-    v_has_timed_out boolean := false;
+    v_progress jsonb;
+    v_divisor integer;
+    v_timed_out text;
+    v_unfinished text[] := '{}';
 begin
     if not pg_try_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 0) then
         return jsonb_build_object('skipped', 'another session is at it');
     end if;
-    if once_a_minute and pgbaton._was_maintained(date_bin('1 minute', v_now, 'epoch'), v_now) then
+    v_progress := pgbaton._try_step('progress', v_now);
+    if once_a_minute and v_progress -> 'is_unfinished' is distinct from 'true'
+        and pgbaton._was_maintained(date_bin('1 minute', v_now, 'epoch'), v_now)
+    then
         return jsonb_build_object('skipped', 'it was done in this minute');
     end if;
     if pgbaton._try_step('sequences', v_now) -> 'behind' = 'true' then
@@ -64,15 +71,25 @@ begin
         'idle lanes', 'days', 'inbox'
     ] loop
         begin
+            v_divisor := coalesce((v_progress -> 'timeouts' -> v_step ->> 'divisor')::integer, 1);
+            perform set_config('pgbaton.batch_divisor', v_divisor::text, true),
+                set_config('pgbaton.work_left', '', true);
             v_result := pgbaton._run_task(v_step, v_now, v_skipped);
+            -- It is no use to come back soon for a task that fails as a whole.
+            if current_setting('pgbaton.work_left') = 'on' and v_result -> 'failed' -> v_step is null then
+                v_unfinished := v_unfinished || v_step;
+            end if;
         exception
             when query_canceled then
                 -- statement_timeout fires once and fails only this task. Otherwise a slow task would keep the later
                 -- ones, such as schedules, from ever running.
-                if v_has_timed_out or not pgbaton._has_timed_out() then
+                if v_timed_out is not null or not pgbaton._has_timed_out() then
                     raise;
                 end if;
-                v_has_timed_out := true;
+                v_timed_out := v_step;
+                if v_divisor < 32768 then  -- its batches can still become smaller
+                    v_unfinished := array_remove(v_unfinished, v_step) || v_step;
+                end if;
                 v_result := jsonb_build_object('failed', jsonb_build_object(
                     v_step, jsonb_build_object('code', sqlstate, 'message', sqlerrm)
                 ));
@@ -83,6 +100,13 @@ begin
         v_counts := v_counts || (v_result - 'failed');
         v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
     end loop;
+    perform set_config('pgbaton.batch_divisor', '', true);
+    v_result := pgbaton._try_step(
+        'note of progress', v_now, jsonb_build_object('unfinished', v_unfinished, 'timed_out', v_timed_out)::text
+    );
+    if v_result ? 'failed' then
+        v_failed := v_failed || jsonb_build_object('note of progress', jsonb_path_query_first(v_result, '$.failed.*'));
+    end if;
     v_failed := v_failed || coalesce(
         pgbaton._try_step('note of failures', v_now, v_failed::text) -> 'failed',
         pgbaton._try_step('failures that are over', v_now, v_failed::text) -> 'failed', '{}'
@@ -93,6 +117,9 @@ begin
     end if;
     if v_failed <> '{}' then
         v_counts := v_counts || jsonb_build_object('failed', pgbaton._visible_failures(v_failed));
+    end if;
+    if v_unfinished <> '{}' then
+        v_counts := v_counts || jsonb_build_object('unfinished', v_unfinished);
     end if;
     return v_counts;
 end;

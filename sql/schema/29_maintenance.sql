@@ -12,7 +12,8 @@ comment on table pgbaton.heal_place is
 comment on column pgbaton.heal_place.is_only is 'Always true.';
 comment on column pgbaton.heal_place.queue_id is 'Queue of that key.';
 comment on column pgbaton.heal_place.singleton_key is 'The key.';
-comment on column pgbaton.heal_place.cursors is 'Where the other searches for lost events continue, by name.';
+comment on column pgbaton.heal_place.cursors is
+'By name: where other searches and tasks continue, and what the next run must know of unfinished work and timeouts.';
 
 create table pgbaton.upkeep_failure (
     name text not null constraint upkeep_failure_pkey primary key,

@@ -6,7 +6,7 @@ language plpgsql volatile
 as $$
 declare
     v_parent record;
-    v_budget integer := 200;
+    v_budget integer := least(200, pgbaton._row_limit_in_time(2000));
     v_wait pgbaton.job_wait;
     v_outcome text;
     v_replacement_id bigint;
@@ -56,6 +56,9 @@ begin
             return query select 0::bigint, v_parent.queue_id, ''::text, v_parent.parent_id, null::xid8[];
         end if;
     end loop;
+    if v_budget <= 0 then
+        perform pgbaton._note_work_left();
+    end if;
     if v_to_release <> '{}' then
         perform pgbaton._release_dependents(v_to_release);
     end if;

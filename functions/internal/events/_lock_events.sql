@@ -1,13 +1,16 @@
--- Locks and returns the oldest 1000 events, starting at from_id, that this transaction can safely process. Skips locked
--- rows.
+-- Locks and returns up to 1000 of the oldest events, starting at from_id, that this transaction can safely process.
+-- Skips locked rows.
 -- only_id: restricts it to one event. is_snapshot_current: the result of _snapshot_is_current before the transaction
 -- took its first lock.
 create or replace function pgbaton._lock_events(from_id bigint, only_id bigint, is_snapshot_current boolean)
 returns pgbaton.baton_release[]
 language plpgsql volatile
 as $$
+declare
+    v_max_rows constant integer := pgbaton._row_limit_in_time(1000);
+    v_events pgbaton.baton_release[];
 begin
-    return array(
+    v_events := array(
         select r from pgbaton.baton_release as r
         where r.id >= from_id and (only_id is null or r.id = only_id) and case
             when r.blockers is not null then not r.blockers <@ array(select pg_snapshot_xip(pg_current_snapshot()))
@@ -22,8 +25,12 @@ begin
             else exists (select from pgbaton._unclaimed_waiters(r.queue_id, r.singleton_key) offset 0)
         end
         order by r.id
-        limit 1000
+        limit v_max_rows
         for update skip locked
     );
+    if cardinality(v_events) = v_max_rows then
+        perform pgbaton._note_work_left();
+    end if;
+    return v_events;
 end;
 $$;

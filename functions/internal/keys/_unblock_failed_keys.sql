@@ -16,7 +16,7 @@ begin
             select s.lo from only pgbaton.span as s
             where s.lo = any (array(select h.lo from pgbaton._failed_holders(v_id) as h (lo)))
             order by s.lo
-            limit 1000
+            limit pgbaton._row_limit_in_time(1000)
             for update skip locked
         ));
         if exists (select from pgbaton._failed_holders(v_id)) then

@@ -10,7 +10,7 @@ declare
     v_table record;
     v_ids bigint[];
     v_after bigint;
-    v_size integer := 256;
+    v_size integer := least(256, pgbaton._row_limit_in_time(10000));
     v_is_out_of_time boolean := false;
 begin
     foreach v_day in array days loop
@@ -30,6 +30,7 @@ begin
                 ) into v_ids using v_after, v_size;
                 exit when v_ids = '{}';
                 if v_is_out_of_time then
+                    perform pgbaton._note_work_left();
                     return;
                 end if;
                 v_is_out_of_time := pgbaton._move_jobs(at, v_day, v_ids) > 0 and pgbaton._is_past(v_deadline);
@@ -42,7 +43,10 @@ begin
             insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
             values ('empty day', v_day - date '1970-01-01', 0, pg_current_xact_id(), at);
         end if;
-        exit when pgbaton._is_past(v_deadline);
+        if pgbaton._is_past(v_deadline) then
+            perform pgbaton._note_work_left(v_day <> days[cardinality(days)]);
+            return;
+        end if;
     end loop;
 end;
 $$;

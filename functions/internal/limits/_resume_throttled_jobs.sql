@@ -1,6 +1,6 @@
 -- Makes the jobs of a queue claimable that _throttle_job deferred and that have not been rescheduled since, and returns
 -- how many. The next claim checks the rate again. Considers only keys whose last start was at or after started_after,
--- and whose job was deferred beyond put_off_beyond.
+-- and whose job was deferred beyond put_off_beyond. Only maintenance passes these, and it gets a limited number.
 create or replace function pgbaton._resume_throttled_jobs(
     queue_id integer, at timestamptz, started_after timestamptz default '-infinity',
     put_off_beyond timestamptz default '-infinity'
@@ -9,6 +9,7 @@ returns bigint
 language plpgsql volatile
 as $$
 declare
+    v_max_rows constant integer := case when started_after > '-infinity' then pgbaton._row_limit_in_time(10000) end;
     v_los bigint[];
     v_count bigint;
     v_lane_ids integer[];
@@ -25,7 +26,9 @@ begin
             where not o.ready and o.run_at = p.put_off_until
             offset 0
         ) as s
+        limit v_max_rows
     );
+    perform pgbaton._note_work_left(cardinality(v_los) = v_max_rows);
     -- Lock in id order, like every call that waits for several spans.
     perform from only pgbaton.span as s where s.lo = any (v_los) order by s.lo for update;
     with freed as (

@@ -48,7 +48,9 @@ begin
         v_has_due := pgbaton._first_deferred_turn(v_due_from, at) is not null;
     end if;
     if v_has_due then
-        v_failed := coalesce(pgbaton._run_claim_task('due jobs', at, v_due_from, 200) -> 'failed', '{}');
+        v_failed := coalesce(pgbaton._run_claim_task(
+            'due jobs', at, v_due_from, least(200, pgbaton._row_limit_in_time(10000))
+        ) -> 'failed', '{}');
     end if;
     if v_has_released or v_has_due then
         v_failed := v_failed || coalesce(
@@ -59,9 +61,9 @@ begin
         perform pgbaton._record_event_watermark(v_released_from, at);
     end if;
     if v_has_ended then
-        v_failed := v_failed || coalesce(
-            pgbaton._run_claim_task('ended leases', at, v_leases_from, 100) -> 'failed', '{}'
-        );
+        v_failed := v_failed || coalesce(pgbaton._run_claim_task(
+            'ended leases', at, v_leases_from, least(100, pgbaton._row_limit_in_time(1000))
+        ) -> 'failed', '{}');
     end if;
     if v_is_sweep_due then
         perform pgbaton._sweep();

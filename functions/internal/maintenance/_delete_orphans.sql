@@ -10,6 +10,7 @@ declare
     v_cursor constant pgbaton.watermark := pgbaton._retention_cursor('orphans');
     v_after bigint := coalesce(v_cursor.value, 0);
     v_page record;
+    v_result jsonb;
     v_failed jsonb := jsonb '{}';
 begin
     if v_cursor.value = 0 and v_cursor.recorded_at between at - interval '23 hours' and at then
@@ -21,12 +22,12 @@ begin
             count(*) as jobs
         into v_page
         from (select n.id, n.day from pgbaton.job_default as n where n.id > v_after order by n.id limit 2000) as j;
-        if v_page.ids is not null then
-            v_failed := v_failed || coalesce(pgbaton._run_rows(
-                'orphan jobs', at, pgbaton._orphan_jobs(v_page.ids)::text[], '{}'
-            ) -> 'failed', '{}');
-        end if;
-        v_after := case when v_page.jobs = 2000 then v_page.last else 0 end;
+        v_result := case when v_page.ids is not null then pgbaton._run_rows(
+            'orphan jobs', at, array(select unnest(pgbaton._orphan_jobs(v_page.ids)) order by 1)::text[], '{}'
+        ) end;
+        v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
+        perform pgbaton._note_work_left(v_result ? 'next');
+        v_after := coalesce((v_result ->> 'next')::bigint - 1, case when v_page.jobs = 2000 then v_page.last end, 0);
         exit when v_after = 0 or pgbaton._is_past(v_deadline);
     end loop;
     perform pgbaton._set_retention_cursor('orphans', 0, v_after, at);

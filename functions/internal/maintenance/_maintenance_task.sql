@@ -65,6 +65,11 @@ begin
         when 'note of failures' then perform pgbaton._record_failures(at, subject::jsonb);
         when 'failures that are over' then perform pgbaton._clear_failures(at, subject::jsonb);
         when 'failures of late' then return pgbaton._task_list_recent_failures(at);
+        when 'progress' then return pgbaton._task_read_progress(at);
+        when 'note of progress' then perform pgbaton._task_record_progress(at, subject::jsonb);
+        when 'place of a task' then return jsonb_build_object('place', pgbaton._repair_cursor(subject));
+        when 'note of a place' then
+            perform pgbaton._save_repair_cursor(subject::jsonb ->> 0, nullif(subject::jsonb -> 1, 'null'));
 
         -- 3. Row tasks, for _run_task. Without a subject, a task only finds a bounded number of rows. Most lock them
         -- and skip locked ones, so that the next step, which gets some of their names, need not wait.

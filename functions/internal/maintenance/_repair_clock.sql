@@ -7,6 +7,11 @@ language plpgsql volatile
 as $$
 declare
     v_limit constant timestamptz := at + interval '1 minute';
+    v_max_rows constant integer := pgbaton._row_limit_in_time(10000);
+    v_deadline constant timestamptz := pgbaton._deadline(null);
+    v_count bigint;
+    v_after text;
+    v_place text;
     v_ahead interval;
     v_is_first boolean;
     v_failed jsonb := jsonb '{}';
@@ -31,8 +36,11 @@ begin
         select r.lo from only pgbaton.span as r
         where r.state in ('retry', 'unknown_retry') and not r.ready and r.run_at > at and r.changed_at > v_limit
         order by r.lo
+        limit v_max_rows
         for update skip locked
     ));
+    get diagnostics v_count = row_count;
+    perform pgbaton._note_work_left(v_count = v_max_rows);
     perform pgbaton._repair_future_holds(null);
     update pgbaton.worker as w
     set heartbeat_at = at, started_at = least(w.started_at, at)
@@ -45,11 +53,27 @@ begin
     where d.day = '-infinity' and d.counted_at > v_limit;
     -- As in cron, schedules do not repeat their runs after a change of three hours or less.
     if v_ahead > '3 hours' then
+        v_after := case when not v_is_first then pgbaton._repair_cursor('clock') #>> '{}' end;
         for v_name in
-            select s.name from pgbaton.schedule as s where s.next_run_at > at order by s.name for update skip locked
+            select s.name from pgbaton.schedule as s
+            where s.next_run_at > at and (v_after is null or s.name > v_after)
+            order by s.name
+            for update skip locked
         loop
             v_failed := v_failed || coalesce(pgbaton._try_step('times of a schedule', at, v_name) -> 'failed', '{}');
+            v_place := case when pgbaton._is_past(v_deadline) then v_name end;
+            exit when v_place is not null;
         end loop;
+        -- A pass that took several calls is not repeated, or the repair would never end.
+        perform pgbaton._save_repair_cursor(
+            'clock', to_jsonb(coalesce(v_place, case when v_after is not null then coalesce(v_name, v_after) end))
+        );
+        perform pgbaton._note_work_left(v_place is not null);
+    end if;
+    -- The ten minutes start again while rows are left.
+    if current_setting('pgbaton.work_left', true) = 'on' then
+        update pgbaton.watermark as w set value = pgbaton._micros(at + v_ahead), recorded_at = at
+        where w.kind = 'clock';
     end if;
     return jsonb_build_object('failed', v_failed);
 end;

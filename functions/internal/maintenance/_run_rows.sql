@@ -1,13 +1,13 @@
 -- Applies a row task's action to the named rows, and bisects a batch that fails to isolate the bad rows. Returns the
 -- counts, and under "failed" the error of each bad row, or one error for the task if no single row is the cause.
--- Stops after 20 bad rows, or when its share of transaction_timeout is used; a later call gets the rest.
+-- Stops after 20 bad rows, or when its share of the _time_left is used; "next" is then the first row that it left.
 -- skipped: rows that failed recently and are not tried, as _name_of_row names them.
 create or replace function pgbaton._run_rows(task text, at timestamptz, names text[], skipped text[])
 returns jsonb
 language plpgsql volatile
 as $$
 declare
-    -- transaction_timeout would roll back all tasks, so each starts with a small batch and takes only a share of it.
+    -- A timeout would undo the whole task, so it takes only a share of the time, in batches that start small.
     v_deadline constant timestamptz := case
         when pgbaton._time_left() is not null then pgbaton._deadline(pgbaton._time_left() / 6)
     end;
@@ -17,7 +17,9 @@ declare
         order by r.ordinal
     );
     v_first integer := 1;
-    v_size integer := least(cardinality(v_rows), case when v_deadline is not null then 16 end);
+    v_size integer := least(cardinality(v_rows), case
+        when pgbaton._time_left() < '1 minute' or pgbaton._batch_divisor() > 1 then pgbaton._row_limit_in_time(16)
+    end);
     v_result jsonb;
     v_error jsonb;
     v_counts jsonb := jsonb '{}';
@@ -26,6 +28,10 @@ declare
     v_has_succeeded boolean := false;
 begin
     while v_first <= cardinality(v_rows) loop
+        if v_first > 1 and pgbaton._is_past(v_deadline) then
+            v_counts := v_counts || jsonb_build_object('next', v_rows[v_first]);
+            exit;
+        end if;
         v_result := pgbaton._try_step(
             task, at, to_jsonb(v_rows[v_first:v_first + v_size - 1])::text,
             max_wait => case when v_lock_timeouts >= 3 then '1ms' end
@@ -36,7 +42,6 @@ begin
             v_counts := pgbaton._add_counts(v_counts, v_result);
             v_first := v_first + v_size;
             v_size := v_size * 2;
-            exit when pgbaton._is_past(v_deadline);
             continue;
         end if;
         v_lock_timeouts := v_lock_timeouts + (v_error ->> 'code' = '55P03')::integer;
@@ -53,7 +58,7 @@ begin
             exit;
         end if;
         v_failed := v_failed || jsonb_build_object(pgbaton._name_of_row(task, v_rows[v_first]), v_error);
-        exit when (select count(*) from jsonb_object_keys(v_failed)) = 20 or pgbaton._is_past(v_deadline);
+        exit when (select count(*) from jsonb_object_keys(v_failed)) = 20;
         v_first := v_first + 1;
     end loop;
     return case when v_failed = '{}' then v_counts else v_counts || jsonb_build_object('failed', v_failed) end;

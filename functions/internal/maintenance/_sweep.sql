@@ -53,6 +53,9 @@ begin
     if v_failed <> '{}' then
         perform pgbaton._try_step('note of failures', v_now, v_failed::text);
     end if;
+    perform pgbaton._note_work_left(
+        (v_result ->> 'made_due')::bigint >= v_max_due or (v_result ->> 'recovered')::bigint >= v_max_leases
+    );
 
     insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
     values (

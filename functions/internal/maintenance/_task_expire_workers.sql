@@ -5,14 +5,16 @@ create or replace function pgbaton._task_expire_workers(at timestamptz, worker_i
 returns jsonb
 language plpgsql volatile
 as $$
+declare
+    v_max_rows constant integer := pgbaton._row_limit_in_time(10000);
 begin
     if worker_ids is null then
-        return jsonb_build_object('rows', array(
+        return jsonb_build_object('rows', pgbaton._found_rows(v_max_rows, array(
             select w.worker_id from pgbaton.worker as w
             where w.heartbeat_at < at - interval '1 day'
-            limit 10000
+            limit v_max_rows
             for update skip locked
-        ));
+        )));
     end if;
     delete from pgbaton.worker as w where w.worker_id = any (worker_ids) and w.heartbeat_at < at - interval '1 day';
     return jsonb '{}';

@@ -1,7 +1,6 @@
 -- Runs one step of a _maintenance_task in a subtransaction, and returns its result. On an error it returns {"failed":
 -- {name: {"code": SQLSTATE, "message": text}}}, where name is that of the task, followed by the subject in quotes.
--- Waits for each lock for max_wait if given; otherwise for 200 ms, or a twentieth of what is left of
--- transaction_timeout if that is less.
+-- Waits for each lock for max_wait if given; otherwise for 200 ms, or a twentieth of the _time_left if that is less.
 -- Calls that run during an upgrade reach the current tasks through this function, so keep its name and signature.
 create or replace function pgbaton._try_step(
     step text, at timestamptz, subject text default null, since timestamptz default null,

@@ -26,6 +26,7 @@ begin
             select o.id from pgbaton.sleeper as o
             where o.id between v_floor and v_last
             order by o.id
+            limit pgbaton._row_limit_in_time(10000)
             for update skip locked
         ));
     end if;

@@ -16,7 +16,8 @@ declare
         ) as q
         where pg_try_advisory_xact_lock(pgbaton._advisory_class('maintenance'), 3) and pgbaton._try_queue_lock(q.name)
     );
-    v_ids constant integer[] := array(select l.id from pgbaton._idle_lanes(v_locked) as l);
+    v_max_rows constant integer := pgbaton._row_limit_in_time(50000);
+    v_ids constant integer[] := array(select l.id from pgbaton._idle_lanes(v_locked) as l limit v_max_rows);
     v_lane pgbaton.lane;
 begin
     -- An older snapshot still sees the lanes. This update makes its next call on the queue raise 40001.
@@ -30,5 +31,10 @@ begin
         where u.queue_id = v_lane.queue_id and u.tenant = v_lane.tenant
             and not exists (select from pgbaton._tenant_lanes(v_lane.queue_id, v_lane.tenant));
     end loop;
+    if cardinality(v_ids) = v_max_rows then
+        -- The next call continues, instead of the next hour.
+        update pgbaton.watermark as w set recorded_at = '-infinity' where w.kind = 'idle lanes';
+        perform pgbaton._note_work_left();
+    end if;
 end;
 $$;

@@ -4,8 +4,10 @@ create or replace function pgbaton._old_dead_letters(at timestamptz)
 returns text[]
 language plpgsql volatile
 as $$
+declare
+    v_max_rows constant integer := pgbaton._row_limit_in_time(10000);
 begin
-    return array(
+    return pgbaton._found_rows(v_max_rows, array(
         select g.id::text
         from pgbaton.queue as q
         -- span_due_idx returns each queue's oldest failures first.
@@ -18,12 +20,12 @@ begin
                     inner join pgbaton.job_wait as w on w.child_id = e.child_id
                     where e.parent_id = n.lo
                 )
-            limit 10000
+            limit v_max_rows
             for update skip locked
         ) as s
         cross join lateral generate_series(s.lo, s.hi) as g (id)
         where q.dead_letter_retention is not null
-        limit 10000
-    );
+        limit v_max_rows
+    ));
 end;
 $$;

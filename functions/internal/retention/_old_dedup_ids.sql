@@ -10,7 +10,7 @@ declare
     v_queue record;
     v_after bigint;
     v_page record;
-    v_budget integer := 10000;
+    v_budget integer := pgbaton._row_limit_in_time(10000);
     v_names text[] := '{}';
 begin
     for v_queue in
@@ -46,6 +46,7 @@ begin
         -- The next call resumes here, so that the ids of live jobs cannot use up every call.
         if v_budget <= 0 then
             perform pgbaton._set_retention_cursor('dedup ids', v_queue.id, v_page.last, at);
+            perform pgbaton._note_work_left();
             return v_names;
         end if;
     end loop;

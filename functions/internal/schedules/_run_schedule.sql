@@ -1,32 +1,45 @@
--- Enqueues the jobs of one schedule that is due and returns how many times it ran, at most 1000.
+-- Enqueues the jobs of one schedule that is due and returns how many times it ran: at most 1000, and fewer if a timeout
+-- is near. missed_runs judges each run by the first call that found it due, even if that call had to leave it.
 create or replace function pgbaton._run_schedule(name text, at timestamptz)
 returns bigint
 language plpgsql volatile
 as $$
 declare
+    v_deadline timestamptz := pgbaton._deadline(null);
     v_schedule pgbaton.schedule;
+    v_late_calls int8multirange;
+    v_found_at timestamptz;
     v_runs bigint := 0;
 begin
     select s.* into strict v_schedule from pgbaton.schedule as s where s.name = _run_schedule.name;
-    if v_schedule.missed_runs = 'coalesce' then
-        v_schedule.next_run_at := pgbaton._cron_latest(
-            v_schedule.cron, v_schedule.time_zone, v_schedule.next_run_at, at
-        );
+    if v_schedule.declared_at is null then
+        v_late_calls := pgbaton._late_calls();
+    elsif v_schedule.missed_runs = 'skip' then
+        v_deadline := null;  -- it has at most a minute's runs, and the next call would skip one that is left
     end if;
     while v_schedule.next_run_at <= at and v_runs < 1000 loop
-        -- A run that is over a minute late counts as missed.
-        if v_schedule.missed_runs <> 'skip' or v_schedule.next_run_at > at - interval '1 minute' then
+        v_found_at := greatest(v_schedule.next_run_at, least(at, pgbaton._from_micros(lower(
+            v_late_calls * int8multirange(int8range(pgbaton._micros(v_schedule.next_run_at), null))
+        ))));
+        if v_schedule.missed_runs = 'coalesce' then
+            v_schedule.next_run_at := pgbaton._cron_latest(
+                v_schedule.cron, v_schedule.time_zone, v_schedule.next_run_at, v_found_at
+            );
+        end if;
+        -- A run that was found over a minute late counts as missed.
+        if v_schedule.missed_runs <> 'skip' or v_schedule.next_run_at > v_found_at - interval '1 minute' then
             v_runs := v_runs + 1;
             v_schedule := pgbaton._enqueue_scheduled(v_schedule, at);
         end if;
         v_schedule.next_run_at := pgbaton._cron_next(
             v_schedule.cron, v_schedule.time_zone,
             case v_schedule.missed_runs
-                when 'coalesce' then at
-                when 'skip' then greatest(v_schedule.next_run_at, at - interval '1 minute')
+                when 'coalesce' then v_found_at
+                when 'skip' then greatest(v_schedule.next_run_at, v_found_at - interval '1 minute')
                 else v_schedule.next_run_at
             end
         );
+        exit when pgbaton._is_past(v_deadline);
     end loop;
     update pgbaton.schedule as s
     set next_run_at = v_schedule.next_run_at, last_run_at = v_schedule.last_run_at,

@@ -5,8 +5,10 @@ create or replace function pgbaton._old_runs(at timestamptz)
 returns text[]
 language plpgsql volatile
 as $$
+declare
+    v_max_rows constant integer := pgbaton._row_limit_in_time(1000);
 begin
-    return array(
+    return pgbaton._found_rows(v_max_rows, array(
         -- A run's records grow with its jobs, so the batch is limited by jobs as well.
         select format('%s %s', n.queue_ids, n.run_id)
         from (
@@ -20,7 +22,7 @@ begin
                     where l.run_id = a.run_id and l.queue_ids = a.queue_ids
                         and l.noted_at >= at - interval '30 days'
                 )
-                limit 1000
+                limit v_max_rows
                 for update skip locked
             ) as o
             cross join lateral (
@@ -30,6 +32,6 @@ begin
             ) as l
         ) as n
         where n.jobs_before < 10000000
-    );
+    ));
 end;
 $$;

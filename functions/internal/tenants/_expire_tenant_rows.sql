@@ -5,6 +5,7 @@ language plpgsql volatile
 as $$
 declare
     v_max_rows constant integer := pgbaton._row_limit_in_time(500000);
+    v_count bigint;
 begin
     delete from pgbaton.timed_pause as p
     where p.ctid = any (array(
@@ -13,6 +14,8 @@ begin
         limit v_max_rows
         for update skip locked
     ));
+    get diagnostics v_count = row_count;
+    perform pgbaton._note_work_left(v_count = v_max_rows);
     delete from pgbaton.tenant_start as s
     where s.ctid = any (array(
         select o.ctid from pgbaton.tenant_start as o where o.expires_at <= at
@@ -20,5 +23,7 @@ begin
         limit v_max_rows
         for update skip locked
     ));
+    get diagnostics v_count = row_count;
+    perform pgbaton._note_work_left(v_count = v_max_rows);
 end;
 $$;

@@ -37,7 +37,7 @@ begin
                     and n.below_xid <= oldest_xid
                 offset 0
             ))
-        limit 200000
+        limit pgbaton._row_limit_in_time(200000)
         for update skip locked
     ));
 end;

@@ -17,7 +17,7 @@ begin
             select o.id from pgbaton.rewind as o
             where o.id >= v_proven_from and o.id < v_to
             order by o.id
-            limit 1000
+            limit pgbaton._row_limit_in_time(1000)
             for update skip locked
         ))
         returning r.lane_id, r.position

@@ -94,6 +94,8 @@ def test_a_call_that_times_out_changes_nothing_and_works_afterwards(
             assert set(counts) == {"00000"}, function
         elif function == "run_maintenance" and setting == "lock_timeout":
             assert set(counts) == {"00000"}, "it says which steps could not be done"
+        elif function == "run_maintenance":  # unless the timeout expires between two steps
+            assert set(counts) <= {"00000", TIMED_OUT[setting]}, counts
         elif mode == "access exclusive":
             assert set(counts) == {TIMED_OUT[setting]}, (function, counts)
         else:  # who only reads, or finds nothing to write, is not stopped by a share lock

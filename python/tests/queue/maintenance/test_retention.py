@@ -291,7 +291,8 @@ def test_emptying_a_day_stops_at_its_deadline(db, clock, day):
 def test_budgets_end_well_before_the_statement_timeout(db):
     db.rows("set statement_timeout = '30s'")
     assert db.rows(
-        "select pgbaton._deadline('1 hour') - statement_timestamp() = '10 seconds',"
+        "select pgbaton._deadline('1 hour') - interval '7.5 seconds'"
+        " between statement_timestamp() and clock_timestamp(),"
         " pgbaton._has_timed_out()"
     ) == [(True, False)]
 

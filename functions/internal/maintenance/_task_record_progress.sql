@@ -1,0 +1,24 @@
+-- Stores what the next call of run_maintenance needs to know of this one. progress: an object with the steps that are
+-- "unfinished", and the one that has "timed_out", if any. That step's batches become eight times smaller, until half an
+-- hour after its last timeout.
+create or replace function pgbaton._task_record_progress(at timestamptz, progress jsonb)
+returns void
+language plpgsql volatile
+as $$
+declare
+    v_step constant text := progress ->> 'timed_out';
+    v_timeouts jsonb := pgbaton._task_read_progress(at) -> 'timeouts';
+begin
+    if v_step is not null then
+        v_timeouts := v_timeouts || jsonb_build_object(v_step, jsonb_build_object(
+            'divisor', least(8 * coalesce((v_timeouts -> v_step ->> 'divisor')::integer, 1), 32768),
+            'at', pgbaton._micros(at)
+        ));
+    end if;
+    if v_step = 'schedules' then
+        perform pgbaton._record_late_call(at);  -- the step's own record was undone
+    end if;
+    perform pgbaton._save_repair_cursor('timeouts', nullif(v_timeouts, '{}'));
+    perform pgbaton._save_repair_cursor('unfinished', nullif(progress -> 'unfinished', '[]'));
+end;
+$$;
