@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Annotated, Any, NoReturn
 import psycopg
 import typer
 
+from pgbaton._client.maintenance import CATCH_UP, seconds_to_next_call
 from pgbaton._connection.policy import retry_delays
 from pgbaton._connection.transient import is_conflict, is_transient
 from pgbaton._runtime.system.restart import restart, run_reloading
@@ -27,6 +28,7 @@ from pgbaton.cli._io import AsJson, Dsn, MaybeQueue, client_of, print_answer, pr
 from pgbaton.cli._stop import Stop
 
 if TYPE_CHECKING:
+    from pgbaton import Client
     from pgbaton.worker import Worker
 
 
@@ -145,32 +147,53 @@ def maintain(
     """Run maintenance: schedules, due retries, expired leases and retention."""
     if every is None:
         with client_of(dsn) as client:
-            done = client.run_maintenance()
+            done = _maintain_once(client)
         print_answer(done, _what(done), as_json)
         return
     stop = Stop()  # first, since a caller may signal as soon as it sees output
     threading.Thread(target=_end_in_time, args=[stop], daemon=True).start()
     with client_of(dsn) as client:  # missing privileges are fatal; an unreachable server is not
+        pause = every
         try:
-            _say_what(client.run_maintenance())
+            pause = _maintain_and_say(client, every)
         except psycopg.Error as error:
             if not is_transient(error):
                 raise
             _say_why(error)
+    stop.wait(pause)
     _maintain_until(stop, dsn, every)
+
+
+def _maintain_once(client: Client) -> dict[str, Any]:
+    """Continues unfinished steps for a while, and adds up the counts of the calls."""
+    until = time.monotonic() + CATCH_UP
+    done = client.run_maintenance()
+    while done.get("unfinished") and time.monotonic() < until:
+        more = client.run_maintenance()
+        if "skipped" in more:
+            break
+        done = more | {name: n + more[name] for name, n in done.items() if isinstance(n, int)}
+    return done
+
+
+def _maintain_and_say(client: Client, every: float) -> float:
+    """Returns the seconds until the next call."""
+    began = time.monotonic()
+    done = client.run_maintenance()
+    _say_what(done)
+    return seconds_to_next_call(done, time.monotonic() - began, every)
 
 
 def _maintain_until(stop: Stop, dsn: str, every: float) -> None:
     """Continues after database errors, and reconnects while the server is down or read-only."""
     delays = retry_delays()
-    stop.wait(every)
     while not stop.is_asked():
         try:
             with client_of(dsn) as client:
                 while not stop.is_asked():
-                    _say_what(client.run_maintenance())
+                    pause = _maintain_and_say(client, every)
                     delays = retry_delays()
-                    stop.wait(every)
+                    stop.wait(pause)
         except psycopg.Error as error:
             _say_why(error)
             stop.wait(next(delays))
@@ -197,5 +220,6 @@ def _say_what(done: dict[str, Any]) -> None:
 
 def _what(done: dict[str, Any]) -> str:
     failed = [f"{name} failed ({printable(why)})" for name, why in done.get("failed", {}).items()]
-    did = [f"{name} {value}" for name, value in done.items() if value and name != "failed"]
-    return ", ".join(did + failed) or "nothing to do"
+    left = [f"{name} unfinished" for name in done.get("unfinished", ())]
+    did = [f"{name} {n}" for name, n in done.items() if n and name not in ("failed", "unfinished")]
+    return ", ".join(did + left + failed) or "nothing to do"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import signal
 import threading
+import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from types import FrameType
@@ -16,6 +17,7 @@ from starlette.middleware import Middleware
 from starlette.requests import Request
 from starlette.responses import Response
 
+from pgbaton._client.maintenance import seconds_to_next_call
 from pgbaton.http import _actions, _dashboard, _health, _insights, _metrics, _queue
 from pgbaton.http._middleware import Gate
 from pgbaton.http._openapi import document
@@ -115,8 +117,9 @@ async def _clean_up(running: Gateway) -> None:
     seconds = running.settings.cleanup_interval.total_seconds()
     client = running.clients.of(running.settings.anyone)
     while seconds > 0:
+        began, done = time.monotonic(), {}
         try:
-            await client.run_maintenance()
+            done = await client.run_maintenance()
         except psycopg.Error as error:
             log.warning("maintenance failed: %s", error)
-        await asyncio.sleep(seconds)
+        await asyncio.sleep(seconds_to_next_call(done, time.monotonic() - began, seconds))

@@ -981,6 +981,6 @@ class WorkerCalls(Caller):
 
         Returns:
             dict[str, Any]: what it did; {"skipped": ...} when another session is running it, or
-                already has.
+                already has. "unfinished" lists the steps that left work; call again soon.
         """
         return self._value(json_object, "run_maintenance", {}, once_a_minute=boolean(once_a_minute))

@@ -5,10 +5,12 @@ from __future__ import annotations
 import random
 import time
 from functools import partial
+from typing import Any
 
 import psycopg
 
 from pgbaton._client.aio.client import AsyncClient
+from pgbaton._client.maintenance import CATCH_UP, seconds_to_next_call
 from pgbaton._connection.transient import is_transient
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
@@ -28,7 +30,7 @@ async def start_timers(context: Context) -> None:
     if settings.maintenance:
         seconds = random.uniform(0, 2)  # noqa: S311
         if settings.burst:
-            seconds = await database.retrying(partial(maintain, database.client, False))
+            seconds = await database.retrying(partial(_run_due_schedules, context))
         context.spawn(_repeat(context, maintain, seconds))
 
 
@@ -47,17 +49,36 @@ async def _repeat(context: Context, timer: Timer, seconds: float) -> None:
             database = context.timer_database
 
 
-async def maintain(client: AsyncClient, once_a_minute: bool = True) -> float:
+async def maintain(client: AsyncClient) -> float:
+    """Runs maintenance, and returns the seconds until the next call."""
+    began = time.monotonic()
+    done = await _run_maintenance(client, once_a_minute=True)
+    return seconds_to_next_call(done, time.monotonic() - began, seconds_to_maintenance(time.time()))
+
+
+async def _run_due_schedules(context: Context) -> float:
+    """Like maintain, but it calls again at once while due schedules are left."""
+    until = time.monotonic() + CATCH_UP
+    while True:
+        done = await _run_maintenance(context.database.client, once_a_minute=False)
+        is_over = context.lifecycle.stopping.is_set() or time.monotonic() > until
+        if is_over or "schedules" not in done.get("unfinished", ()):
+            return seconds_to_next_call(done, 0, seconds_to_maintenance(time.time()))
+
+
+async def _run_maintenance(client: AsyncClient, once_a_minute: bool) -> dict[str, Any]:
     """Jobs go on even if maintenance is refused or broken."""
     extra = {"pgbaton_event": "maintenance"}
+    done: dict[str, Any] = {}
     try:
-        if failed := (await client.run_maintenance(once_a_minute=once_a_minute)).get("failed"):
+        done = await client.run_maintenance(once_a_minute=once_a_minute)
+        if failed := done.get("failed"):
             log.error("run_maintenance failed in part: %s", failed, extra=extra)
     except psycopg.Error as error:
         if is_transient(error):
             raise
         log.error("run_maintenance failed: %s", error, extra=extra)
-    return seconds_to_maintenance(time.time())
+    return done
 
 
 def seconds_to_maintenance(now: float) -> float:
