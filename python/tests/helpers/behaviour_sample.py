@@ -28,7 +28,9 @@ def marks_in(file: Path) -> dict[str, set[str]]:
         return {"": set(re.findall(r"(?m)^-- mark: (\w+)$", text))}
 
     def marks(nodes: list[ast.expr]) -> set[str]:
-        return set(re.findall(r"\bmark\.(\w+)", " ".join(map(ast.unparse, nodes))))
+        """Without the marks of single cases."""
+        each = [one for node in nodes for one in getattr(node, "elts", [node])]
+        return set(re.findall(r"(?m)^pytest\.mark\.(\w+)", "\n".join(map(ast.unparse, each))))
 
     body = ast.parse(text).body
     assignments = [node for node in body if isinstance(node, ast.Assign)]

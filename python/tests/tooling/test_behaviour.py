@@ -133,6 +133,13 @@ def test_an_edited_helper_displaces_no_edited_test_and_stays_within_the_budget(t
     ]
 
 
+def test_a_test_is_drawn_if_only_some_of_its_cases_are_for_proof(tmp_path):
+    marks = "pytestmark = [pytest.mark.slow]\n"
+    marks += "@pytest.mark.parametrize('n', [1, pytest.param(2, marks=pytest.mark.proof)])"
+    [test] = write_tests(tmp_path, "test_a.py", 1, marks)
+    assert draw({test: Change.TEST}, tmp_path) == {test: CASES_OF_AN_EDITED_TEST}
+
+
 def test_many_edited_tests_are_sampled_by_the_seed(tmp_path, monkeypatch):
     changed = dict.fromkeys(write_tests(tmp_path, "test_a.py", 2 * BUDGET), Change.TEST)
     drawn = draw(changed, tmp_path)
