@@ -257,7 +257,7 @@ FAULTS = [
                 " jsonb_build_object('key_position', whole.key_position))",
             ),
         ),
-        "machine",
+        "cancellations_keep_the_order_of_the_rest",
     ),
     Fault(
         "the end of a long waiting span is lost when its first job gets the baton",

@@ -99,6 +99,19 @@ def a_new_job_does_not_pass_a_head_without_the_baton(open_session: Open) -> None
     assert list(db.claim("q")) == [jobs[1]]
 
 
+def cancellations_keep_the_order_of_the_rest(open_session: Open) -> None:
+    db = open_session()
+    db.rows("select pgbaton.create_fifo_queue('q')")
+    jobs = db.enqueue_batch("q", 40, ["k"] * 40)
+    later = db.enqueue("q", "k")
+    while len(jobs) > 20:
+        db.rows("select pgbaton.cancel_jobs(job_ids => %s)", [jobs.pop()])
+    for job in (*jobs, later):
+        claimed = db.claim("q")
+        assert list(claimed) == [job]
+        db.complete(claimed)
+
+
 def a_job_committed_late_runs(open_session: Open) -> None:
     db, producer = open_session(), open_session()
     db.rows("select pgbaton.create_fifo_queue('q')")

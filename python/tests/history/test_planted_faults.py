@@ -71,9 +71,17 @@ def search(machine: str, dsn: str) -> None:
 def is_caught_by_call(net: Callable[[str], None], dsn: str) -> bool:
     try:
         net(dsn)
-    except (AssertionError, psycopg.Error, BaseExceptionGroup):
-        return True
+    except (AssertionError, psycopg.Error, BaseExceptionGroup) as error:
+        return not is_from_time_limit(error)
     return False
+
+
+def is_from_time_limit(error: BaseException | None) -> bool:
+    """Hypothesis reports the interruption by pytest's time limit as a failure of its own."""
+    if error is None or isinstance(error, pytest.fail.Exception):
+        return error is not None
+    causes = (error.__context__, getattr(error, "exception", None))
+    return any(map(is_from_time_limit, (*causes, *getattr(error, "exceptions", ()))))
 
 
 def is_caught_by_checker(script: str, with_grants: bool) -> bool:
