@@ -35,6 +35,8 @@ declare
     v_result jsonb;
     v_progress jsonb;
     v_divisor integer;
+    v_left interval;
+    v_quick text[] := '{}';
     v_timed_out text;
     v_unfinished text[] := '{}';
 begin
@@ -74,10 +76,14 @@ begin
             v_divisor := coalesce((v_progress -> 'timeouts' -> v_step ->> 'divisor')::integer, 1);
             perform set_config('pgbaton.batch_divisor', v_divisor::text, true),
                 set_config('pgbaton.work_left', '', true);
+            v_left := pgbaton._time_left();
             v_result := pgbaton._run_task(v_step, v_now, v_skipped);
             -- It is no use to come back soon for a task that fails as a whole.
             if current_setting('pgbaton.work_left') = 'on' and v_result -> 'failed' -> v_step is null then
                 v_unfinished := v_unfinished || v_step;
+                if v_divisor > 1 and (pgbaton._time_left() < v_left * 0.75) is not true then
+                    v_quick := v_quick || v_step;
+                end if;
             end if;
         exception
             when query_canceled then
@@ -102,7 +108,8 @@ begin
     end loop;
     perform set_config('pgbaton.batch_divisor', '', true);
     v_result := pgbaton._try_step(
-        'note of progress', v_now, jsonb_build_object('unfinished', v_unfinished, 'timed_out', v_timed_out)::text
+        'note of progress', v_now,
+        jsonb_build_object('unfinished', v_unfinished, 'timed_out', v_timed_out, 'quick', v_quick)::text
     );
     if v_result ? 'failed' then
         v_failed := v_failed || jsonb_build_object('note of progress', jsonb_path_query_first(v_result, '$.failed.*'));

@@ -1,6 +1,6 @@
 -- Stores what the next call of run_maintenance needs to know of this one. progress: an object with the steps that are
 -- "unfinished", and the one that has "timed_out", if any. That step's batches become eight times smaller, until half an
--- hour after its last timeout.
+-- hour after its last timeout. They grow again for the steps that were "quick" and still left work.
 create or replace function pgbaton._task_record_progress(at timestamptz, progress jsonb)
 returns void
 language plpgsql volatile
@@ -8,7 +8,14 @@ as $$
 declare
     v_step constant text := progress ->> 'timed_out';
     v_timeouts jsonb := pgbaton._task_read_progress(at) -> 'timeouts';
+    v_quick text;
 begin
+    for v_quick in select jsonb_array_elements_text(progress -> 'quick') loop
+        v_timeouts := jsonb_set(
+            v_timeouts, array[v_quick, 'divisor'],
+            to_jsonb(greatest((v_timeouts -> v_quick ->> 'divisor')::integer / 8, 1))
+        );
+    end loop;
     if v_step is not null then
         v_timeouts := v_timeouts || jsonb_build_object(v_step, jsonb_build_object(
             'divisor', least(8 * coalesce((v_timeouts -> v_step ->> 'divisor')::integer, 1), 32768),

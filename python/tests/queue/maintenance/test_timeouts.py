@@ -302,6 +302,22 @@ def test_claims_take_smaller_batches_as_their_timeout_nears(db, clock, case):
     assert left[-1] == 0
 
 
+def test_batches_grow_again_after_a_stall(db, clock):
+    db.conn.execute(BACKLOGS["sweep: expired leases"][0])
+    db.conn.execute(TIMEOUT)
+    db.rows("""
+        create function public.stall() returns trigger language plpgsql as $$
+        begin perform setval('public.rows_written', 1000); raise query_canceled; end $$;
+        create trigger stall before delete on pgbaton.leased_span execute function public.stall();
+        create trigger stall before delete on pgbaton.span execute function public.stall()
+    """)
+    assert [list(maintain(db)["failed"]) for _ in range(3)] == [["sweep"]] * 3
+    db.rows("drop function public.stall cascade")
+    recovered = [maintain(db)["recovered"] for _ in range(3)]
+    assert recovered[0] == 1
+    assert recovered[2] > 8
+
+
 def runs(db, queue):
     """For each scheduled time, the number of jobs and of different schedules."""
     return db.rows(
