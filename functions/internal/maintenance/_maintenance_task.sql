@@ -56,7 +56,7 @@ begin
         when 'retention' then return pgbaton._expire_jobs(at);
         when 'orphans' then return pgbaton._delete_orphans(at);
         when 'sleepers' then perform pgbaton._compact_sleepers();
-        when 'suspect jobs' then perform pgbaton._delete_lease_failures(at);
+        when 'suspect jobs' then perform pgbaton._task_expire_suspects(at);
         when 'tenants' then perform pgbaton._expire_tenant_rows(at);
         when 'inbox' then perform pgbaton._empty_inbox();
         -- The runner's own bookkeeping:

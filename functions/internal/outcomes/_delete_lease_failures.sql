@@ -1,4 +1,4 @@
--- Deletes suspects that have finished or permanently failed, and failures that no worker took within a day.
+-- Deletes the failures that no worker took within a day.
 create or replace function pgbaton._delete_lease_failures(at timestamptz)
 returns void
 language plpgsql volatile
@@ -7,15 +7,6 @@ declare
     v_max_rows constant integer := pgbaton._row_limit_in_time(10000);
     v_count bigint;
 begin
-    delete from pgbaton.suspect_job as j
-    where j.job_id = any (array(
-        select o.job_id from pgbaton.suspect_job as o
-        where coalesce((pgbaton._live_span(o.job_id)).state = 'failed', true)
-        limit v_max_rows
-        for update skip locked
-    ));
-    get diagnostics v_count = row_count;
-    perform pgbaton._note_work_left(v_count = v_max_rows);
     delete from pgbaton.lease_failure as f
     where f.ctid = any (array(
         select o.ctid from pgbaton.lease_failure as o
