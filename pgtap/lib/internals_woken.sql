@@ -26,7 +26,7 @@ declare
 begin
     select coalesce(array_agg(n.worker_id order by n.worker_id), '{}') into v_woken from tap.notified as n;
     delete from pgbaton.sleeper as s where s.worker_id = any (v_woken) and s.queue_ids = '{}';
-    insert into pgbaton.sleeper select (n.sleeper).* from tap.notified as n
+    insert into pgbaton.sleeper select distinct on (n.worker_id) (n.sleeper).* from tap.notified as n
     where not exists (select from pgbaton.sleeper as s where s.worker_id = n.worker_id);
     delete from tap.notified;
     return v_woken;

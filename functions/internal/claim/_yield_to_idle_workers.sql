@@ -1,12 +1,14 @@
 -- Keeps a claim from using up a limit whose first job only another worker takes. It offers such jobs to the workers
--- that are waiting for them, and returns the lanes and rings that this claim must leave alone; null if none.
--- A worker waits from when it registers without a claimable job, until it leases one, registers although it has one, or
--- misses an offer. So capacity is never kept for longer than _offer_time, whatever the other worker does.
+-- that are waiting for them.
+-- yielded: the lanes and rings that this claim must leave alone. wanted: the lanes with jobs for waiting workers that
+-- are not behind an offer, for _pass_on_capacity. Both are null if there are none.
+-- A worker waits from when it registers without a job that it may claim, until it leases one, registers although it has
+-- one, or misses an offer. So no worker can keep capacity from the others for longer than _offer_time.
 -- Above READ COMMITTED it does nothing, since the snapshot does not show who is waiting.
 create or replace function pgbaton._yield_to_idle_workers(
-    worker_id text, limited_ids integer[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer
+    worker_id text, limited_ids integer[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
+    out yielded integer[], out wanted integer[]
 )
-returns integer[]
 language plpgsql volatile
 as $$
 declare
@@ -15,34 +17,18 @@ declare
     v_own_tags constant text[] := tags;
     v_event_floor bigint;
     v_waiting pgbaton.sleeper[];
-    v_yielding pgbaton.sleeper[];
-    v_is_expected boolean;
     v_first record;
-    v_behind integer[];
-    v_yielded integer[];
+    v_lane pgbaton.lane;
+    v_behind record;
+    v_offered text[] := '{}';  -- the limits that are offered: a queue's id, or that and a tenant
 begin
-    select
-        array_agg(s) filter (where o.is_unlike and s.expected_by > v_now),
-        array_agg(s) filter (where o.is_unlike and s.limited_ids is null),
-        bool_or(o.is_own and s.expected_by <= v_now + pgbaton._offer_time())
-    into v_waiting, v_yielding, v_is_expected
+    select array_agg(s) into v_waiting
     from pgbaton.sleeper as s
-    cross join lateral (
-        select
-            s.worker_id = _yield_to_idle_workers.worker_id as is_own,
-            s.worker_id <> _yield_to_idle_workers.worker_id and (s.job_types, s.types_by_queue, s.tags) is distinct from
-            (_yield_to_idle_workers.job_types, _yield_to_idle_workers.types_by_queue, v_own_tags) as is_unlike
-    ) as o
-    where s.id >= v_floor and (coalesce(s.limited_ids, s.queue_ids) && _yield_to_idle_workers.limited_ids) is not false;
-    if v_waiting is null and v_yielding is null or not pgbaton._is_read_committed() then
-        return null;
-    end if;
-    -- Those who left the capacity to this worker take what remains, or begin to wait in their turn.
-    if v_is_expected then
-        perform pgbaton._notify_sleepers(v_yielding, 1, null, true);
-    end if;
-    if v_waiting is null then
-        return null;
+    where s.id >= v_floor and s.expected_by > v_now and s.limited_ids && _yield_to_idle_workers.limited_ids
+        and s.worker_id <> _yield_to_idle_workers.worker_id and (s.job_types, s.types_by_queue, s.tags)
+        is distinct from (_yield_to_idle_workers.job_types, _yield_to_idle_workers.types_by_queue, v_own_tags);
+    if v_waiting is null or not pgbaton._is_read_committed() then
+        return;
     end if;
 
     v_event_floor := pgbaton._event_floor();
@@ -72,12 +58,16 @@ begin
         order by l.priority desc, n.place
         limit 16  -- bounds the work of one claim
     loop
-        v_behind := pgbaton._lanes_behind(v_first.lane, v_first.place, job_types, types_by_queue, tags, batch_size);
-        continue when v_behind is null or v_behind <@ v_yielded;
-        if pgbaton._offer_lane(v_first.lane, v_waiting) then
-            v_yielded := v_yielded || v_behind;
+        v_lane := v_first.lane;
+        continue when v_offered && array[v_lane.queue_id::text, v_lane.queue_id || ' ' || v_lane.tenant];
+        v_behind := pgbaton._lanes_behind(v_lane, v_first.place, job_types, types_by_queue, tags, batch_size);
+        if (case when v_behind.lane_ids is not null then pgbaton._offer_lane(v_lane, v_waiting) end) then
+            yielded := yielded || v_behind.lane_ids;
+            v_offered := v_offered
+                || concat_ws(' ', v_lane.queue_id, case when not v_behind.is_queue_limit then v_lane.tenant end);
+        else
+            wanted := wanted || v_lane.id;
         end if;
     end loop;
-    return v_yielded;
 end;
 $$;

@@ -18,6 +18,7 @@ declare
     v_is_registered boolean;
     v_sleeper pgbaton.sleeper;
     v_poll record;
+    v_shared record;
 begin
     if (octet_length(worker_id) between 1 and 255 and job_types is null
         and max_wait > '0' and max_wait <= '1 day') is not true
@@ -55,6 +56,20 @@ begin
         exit when v_runs_maintenance or not v_poll.is_overdue;
         v_runs_maintenance := true;
     end loop;
+    -- A worker whose jobs are all behind an offer to another sleeps until that ends, or is woken for what is left. It
+    -- is assumed to claim as many jobs as any max_running allows.
+    if v_poll.wait = '0' and v_queues.limited_ids is not null then
+        v_shared := pgbaton._yield_to_idle_workers(
+            worker_id, v_queues.limited_ids, job_types, types_by_queue, tags, 1000
+        );
+        if (case when v_shared.yielded is not null then not pgbaton._has_work_left(
+            v_queues.ids, v_queues.limited_ids, job_types, types_by_queue, tags, v_shared.yielded
+        ) end) then
+            v_poll.wait := least(pgbaton._offer_time(), max_wait);
+        elsif v_shared.wanted is not null then  -- an offer to this worker ends here
+            perform pgbaton._pass_on_capacity(v_shared.wanted);
+        end if;
+    end if;
     wait := v_poll.wait;
     if take_turns and wait > '0' then
         wait := least(

@@ -1,7 +1,8 @@
 -- _claim_and_poll with up to wanted further jobs that may wait in the worker; batch_size may be 0.
 create or replace function pgbaton._claim_ahead(
     worker_id text, queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
-    lease interval, wanted integer, out spans pgbaton.span[], out jobs bigint, out wait interval, out is_busy boolean
+    lease interval, wanted integer, out spans pgbaton.span[], out jobs bigint, out wait interval, out is_busy boolean,
+    out is_blocked boolean
 )
 language plpgsql volatile
 as $$
@@ -18,7 +19,7 @@ begin
     while v_ahead > 0 loop
         begin
             v_fit := 0;
-            select * into spans, jobs, wait, is_busy
+            select * into spans, jobs, wait, is_busy, is_blocked
             from pgbaton._claim_and_poll(
                 worker_id, queues, job_types, types_by_queue, tags, batch_size + v_ahead, lease, 1
             );
@@ -37,7 +38,7 @@ begin
         jobs := null;
         wait := '0';
     else
-        select * into spans, jobs, wait, is_busy
+        select * into spans, jobs, wait, is_busy, is_blocked
         from pgbaton._claim_and_poll(worker_id, queues, job_types, types_by_queue, tags, batch_size, lease, 1);
     end if;
 end;

@@ -1,10 +1,10 @@
 -- The claim of report_and_claim. Returns the leased and reserved spans in claim order, the number of their jobs, and
 -- how long the worker should wait before it claims again. With empty queues it claims nothing.
--- is_busy: as from _next_poll.
+-- is_busy: as from _next_poll. is_blocked: it got none of the jobs that are claimable for it.
 create or replace function pgbaton._claim_and_poll(
     worker_id text, queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
     lease interval, key_batch_size integer, out spans pgbaton.span[], out jobs bigint, out wait interval,
-    out is_busy boolean
+    out is_busy boolean, out is_blocked boolean
 )
 language plpgsql volatile
 as $$
@@ -33,9 +33,10 @@ begin
             v_queues.ids, v_queues.plain_ids, v_queues.limited_ids, job_types, types_by_queue, tags, worker_id,
             pgbaton._now(), '30 seconds'
         );
-        if v_claim.jobs is null and v_poll.wait = '0' then  -- other claims have locked the claimable jobs
+        if v_claim.jobs is null and v_poll.wait = '0' then  -- the jobs are locked, or it has yielded their limit
             wait := '0.05 seconds';
             is_busy := true;
+            is_blocked := true;
         elsif v_claim.jobs is null or not v_poll.is_overdue then
             wait := v_poll.wait;
             is_busy := v_poll.is_busy;

@@ -23,6 +23,7 @@ declare
     v_full_los bigint[];
     v_passed integer[];  -- not null in the further rounds of _pick_next_round
     v_yielded integer[];
+    v_wanted integer[];
 begin
     -- When a tenant's rate has refilled, all its lanes must be back in their rings before one of them can use it up.
     if limited_ids is not null and not v_runs_maintenance then
@@ -36,9 +37,10 @@ begin
             perform pgbaton._process_events();
         end if;
         if limited_ids is not null and v_passed is null then
-            v_yielded := pgbaton._yield_to_idle_workers(
+            select y.yielded, y.wanted into v_yielded, v_wanted
+            from pgbaton._yield_to_idle_workers(
                 worker_id, limited_ids, job_types, types_by_queue, tags, batch_size
-            );
+            ) as y;
         end if;
         v_picked := pgbaton._pick_batch(
             worker_id, queue_ids, plain_ids, limited_ids, job_types, types_by_queue, tags, batch_size, v_passed,
@@ -113,6 +115,9 @@ begin
         -- Last, so that a claim takes one job of a key.
         perform pgbaton._share_keys(v_spans, v_full_los, v_has_repeated);
         perform pgbaton._wake_for_rate(limited_ids);
+    end if;
+    if v_wanted is not null then
+        perform pgbaton._pass_on_capacity(v_wanted);
     end if;
     return v_spans;
 end;
