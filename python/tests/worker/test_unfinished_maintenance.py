@@ -6,6 +6,7 @@ from datetime import timedelta
 from types import SimpleNamespace
 
 import pytest
+from internals import age_schedules, stored_jobs
 
 from pgbaton import AsyncClient, Client, Worker
 from pgbaton._client.maintenance import seconds_to_next_call
@@ -21,7 +22,7 @@ RUNS = 2100
 @pytest.fixture
 def backlog(client, conn):
     client.create_schedule("s", "mail", "@every 1h", missed_runs="all")
-    conn.execute("update pgbaton.schedule set next_run_at = next_run_at - %s", [RUNS * HOUR])
+    age_schedules(conn, f"{RUNS} hours")
 
 
 @pytest.mark.parametrize(
@@ -55,7 +56,7 @@ def test_a_burst_gets_the_jobs_of_all_due_schedules(dsn, conn):
     worker = Worker(dsn)
     worker.handler("mail", job_type="another")(lambda job: None)
     worker.run(burst=True)
-    assert conn.execute("select count(*) from pgbaton.job").fetchone()[0] >= RUNS
+    assert len(stored_jobs(conn)) >= RUNS
 
 
 @pytest.mark.slow
