@@ -46,6 +46,15 @@ begin
             v_event_floor := pgbaton._event_floor();
             select least(v_ring.head, min(h.head)) into v_head from unnest(v_ring.lane_ids) as l (id)
             cross join lateral pgbaton._tenant_lane_head(l.id, v_event_floor) as h;
+            if v_first.heads[1] < v_head then  -- the rings behind it may have older jobs
+                select least(v_head, min(h.head)) into v_head
+                from unnest(lanes.lane_ids, lanes.priorities) as r (id, priority)
+                cross join lateral (
+                    select d.lane_id from pgbaton._ring_turns(r.id, tags) as d where d.lane_id <> all (passed) limit 8
+                ) as f
+                cross join lateral pgbaton._tenant_lane_head(f.lane_id, v_event_floor) as h
+                where r.id < 0 and r.id <> all (passed || v_ring.id) and r.priority = v_ring.priority;
+            end if;
             -- By the age of its jobs, a tenant's flood would hold up the other queue. By the age of its turns, a flood
             -- in that queue would hold up the tenants.
             if v_first.heads[1] between v_head and v_ring.head then
