@@ -58,7 +58,8 @@ comment on column pgbaton.sleeper.worker_id is 'The worker.';
 comment on column pgbaton.sleeper.role_name is
 'The calling role. Workers of the same name under different roles are distinct.';
 comment on column pgbaton.sleeper.channel is 'Channel it listens on.';
-comment on column pgbaton.sleeper.queue_ids is 'Queues it asks for; null for all. Empty once it has been woken.';
+comment on column pgbaton.sleeper.queue_ids is
+'Queues it asks for; null for all. Empty once it has been woken, or if a claim wrote the row.';
 comment on column pgbaton.sleeper.job_types is 'Job types it asks for; null for all.';
 comment on column pgbaton.sleeper.tags is 'Tags it asks for.';
 comment on column pgbaton.sleeper.asleep_at is 'When it became idle.';
@@ -73,7 +74,7 @@ comment on column pgbaton.sleeper.takes_turns is
 comment on column pgbaton.sleeper.types_by_queue is 'Job types it asks for by queue id, where job_types is not exact.';
 comment on column pgbaton.sleeper.limited_ids is
 'Its queues with limits, where other claims let its jobs go first. Null if there are none, or if it could have claimed a
-job when it registered.';
+job when it registered and had no offer.';
 comment on column pgbaton.sleeper.expected_by is
 'When other claims stop leaving capacity to it: shortly after it is woken or due to poll. Null without limited_ids.';
 

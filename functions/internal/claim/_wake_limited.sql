@@ -16,7 +16,9 @@ begin
     -- Take the lock by which _is_seen_by_all recognizes this transaction, even if it wrote no span. Otherwise a worker
     -- that registers between the next statement and the commit would sleep through the jobs.
     lock table pgbaton.span in row exclusive mode;
-    if not exists (select from pgbaton.sleeper as s where s.id >= v_sleepers_from) then
+    if not exists (  -- a row without queues has been woken
+        select from pgbaton.sleeper as s where s.id >= v_sleepers_from and s.queue_ids is distinct from '{}'
+    ) then
         return;
     end if;
     for v_queue in

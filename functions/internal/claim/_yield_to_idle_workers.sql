@@ -2,8 +2,8 @@
 -- that are waiting for them.
 -- yielded: the lanes and rings that this claim must leave alone. wanted: the lanes with jobs for waiting workers that
 -- are not behind an offer, for _pass_on_capacity. Both are null if there are none.
--- A worker waits from when it registers without a job that it may claim, until it leases one, registers although it has
--- one, or misses an offer. So no worker can keep capacity from the others for longer than _offer_time.
+-- A worker waits from when it has a free slot and no job that it may claim, until it claims or misses an offer. So no
+-- worker can keep capacity from the others for longer than _offer_time.
 -- Above READ COMMITTED it does nothing, since the snapshot does not show who is waiting.
 create or replace function pgbaton._yield_to_idle_workers(
     worker_id text, limited_ids integer[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,

@@ -1,10 +1,11 @@
--- Returns up to max_rows lanes to their rings, whose deferred turns are due from since to until. Skips locked ones.
+-- Returns up to max_rows lanes to their rings, whose deferred turns are due from since to until. Never waits.
 create or replace function pgbaton._make_turns_due(since timestamptz, until timestamptz, max_rows integer)
 returns void
 language plpgsql volatile
 as $$
 declare
     v_lane_ids integer[];
+    v_seen_ids integer[];
 begin
     with due as (
         delete from pgbaton.deferred_turn as d
@@ -17,19 +18,29 @@ begin
         ))
         returning d.lane_id
     )
-    select array_agg(d.lane_id) into v_lane_ids from due as d;
+    select array_agg(d.lane_id), array(
+        select o.lane_id from pgbaton.deferred_turn as o
+        where o.due_at between since and until and (o.lane_id < 0) is true
+        order by o.due_at
+        limit max_rows
+    )
+    into v_lane_ids, v_seen_ids
+    from due as d;
+    if v_seen_ids = '{}' then
+        return;
+    end if;
+    -- All lanes of a tenant share its rate, so they return together, also those that another transaction is returning.
+    perform pgbaton._reopen_lanes(array(
+        select unnest(v_lane_ids)
+        union
+        select t.id from (
+            select distinct l.queue_id, l.tenant from unnest(v_lane_ids || v_seen_ids) as u (id)
+            cross join lateral (select n.* from pgbaton.lane as n where n.id = u.id offset 0) as l
+        ) as d
+        cross join lateral pgbaton._tenant_lanes(d.queue_id, d.tenant) as t (id)
+        where case when (t.id = any (v_lane_ids)) is not true then pgbaton._has_head(t.id, pgbaton._event_floor()) end
+    ));
     if v_lane_ids is not null then
-        -- With the other lanes of their tenants that have jobs, since all of them share the rate.
-        perform pgbaton._reopen_lanes(array(
-            select unnest(v_lane_ids)
-            union
-            select t.id from (
-                select distinct l.queue_id, l.tenant from unnest(v_lane_ids) as u (id)
-                cross join lateral (select n.* from pgbaton.lane as n where n.id = u.id offset 0) as l
-            ) as d
-            cross join lateral pgbaton._tenant_lanes(d.queue_id, d.tenant) as t (id)
-            where case when t.id <> all (v_lane_ids) then pgbaton._has_head(t.id, pgbaton._event_floor()) end
-        ));
         lock table pgbaton.span in row exclusive mode;  -- for _is_seen_by_all
         perform pgbaton._wake_lanes(v_lane_ids, jobs => 2147483647);  -- each may have a backlog
     end if;

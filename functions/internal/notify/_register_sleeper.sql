@@ -1,5 +1,5 @@
 -- Stores the row from _sleeper_of under a new id, which keeps live rows above the floor. If the worker has no row, or
--- another transaction has locked or deleted it, the registration starts again as unsettled. Never waits for a lock.
+-- it has been locked, woken or deleted since, the registration starts again as unsettled. Never waits for a lock.
 -- Every sixteenth id also triggers compaction and the removal of dead sleepers.
 create or replace function pgbaton._register_sleeper(sleeper pgbaton.sleeper)
 returns void
@@ -15,7 +15,11 @@ begin
     set id = sleeper.id, asleep_until = sleeper.asleep_until, registered_by = sleeper.registered_by,
         seen_from = sleeper.seen_from, is_settled = sleeper.is_settled, takes_turns = sleeper.takes_turns,
         limited_ids = sleeper.limited_ids, expected_by = sleeper.expected_by
-    where s.id = any (array(select o.id from pgbaton.sleeper as o where o.id = v_old_id for update skip locked));
+    where s.id = any (array(
+        select o.id from pgbaton.sleeper as o
+        where o.id = v_old_id and o.queue_ids is not distinct from sleeper.queue_ids
+        for update skip locked
+    ));
     if not found then
         perform pgbaton._unregister_sleeper(sleeper.worker_id);
         sleeper.registered_by := pg_current_xact_id();

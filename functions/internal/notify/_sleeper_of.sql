@@ -1,5 +1,5 @@
 -- The sleeper row of this worker and the calling role, if it has the same filter. Otherwise a new row without an id,
--- for _register_sleeper. sleepers_from: the result of _sleeper_floor.
+-- for _register_sleeper, which keeps only expected_by. sleepers_from: the result of _sleeper_floor.
 create or replace function pgbaton._sleeper_of(
     sleepers_from bigint, worker_id text, queue_ids integer[], job_types text[], tags text[],
     types_by_queue jsonb default null
@@ -21,7 +21,7 @@ begin
     then
         v_sleeper := row(
             null, worker_id, v_role, pgbaton._channel(worker_id), queue_ids, job_types, tags, pgbaton._now(), null,
-            null, null, false, false, types_by_queue, null, null
+            null, null, false, false, types_by_queue, null, v_sleeper.expected_by
         );
     end if;
     return v_sleeper;

@@ -18,7 +18,7 @@ declare
     v_is_registered boolean;
     v_sleeper pgbaton.sleeper;
     v_poll record;
-    v_shared record;
+    v_yielded integer[];
 begin
     if (octet_length(worker_id) between 1 and 255 and job_types is null
         and max_wait > '0' and max_wait <= '1 day') is not true
@@ -59,15 +59,13 @@ begin
     -- A worker whose jobs are all behind an offer to another sleeps until that ends, or is woken for what is left. It
     -- is assumed to claim as many jobs as any max_running allows.
     if v_poll.wait = '0' and v_queues.limited_ids is not null then
-        v_shared := pgbaton._yield_to_idle_workers(
+        v_yielded := (pgbaton._yield_to_idle_workers(
             worker_id, v_queues.limited_ids, job_types, types_by_queue, tags, 1000
-        );
-        if (case when v_shared.yielded is not null then not pgbaton._has_work_left(
-            v_queues.ids, v_queues.limited_ids, job_types, types_by_queue, tags, v_shared.yielded
+        )).yielded;
+        if (case when v_yielded is not null then not pgbaton._has_work_left(
+            v_queues.ids, v_queues.limited_ids, job_types, types_by_queue, tags, v_yielded
         ) end) then
             v_poll.wait := least(pgbaton._offer_time(), max_wait);
-        elsif v_shared.wanted is not null then  -- an offer to this worker ends here
-            perform pgbaton._pass_on_capacity(v_shared.wanted);
         end if;
     end if;
     wait := v_poll.wait;
@@ -82,15 +80,15 @@ begin
     v_sleeper.asleep_until := pgbaton._add_interval(
         v_now, case when take_turns and wait > '0' then wait else greatest(wait, '0.2 seconds') end
     );
-    -- Only a worker that can claim nothing now waits for a limit. One that cannot take the job that it is offered, for
-    -- whatever reason, finds that job claimable here and so ends the offer. A cohort would hide the job.
-    v_sleeper.limited_ids := case when v_poll.wait > '0' then v_queues.limited_ids end;
-    if v_sleeper.limited_ids is not null and pgbaton._has_cohorts() then
-        v_sleeper.limited_ids := case when pgbaton._held_cohort(worker_id) is null then v_sleeper.limited_ids end;
-    end if;
+    -- Only a worker that can claim nothing begins to wait for a limit. One that finds a job has what is left of its
+    -- offer to claim it, so it cannot keep the capacity by registering. A cohort would hide the job from it.
     v_sleeper.expected_by := case
-        when v_sleeper.limited_ids is not null then v_sleeper.asleep_until + pgbaton._offer_time()
+        when v_queues.limited_ids is null then null
+        when (case when pgbaton._has_cohorts() then pgbaton._held_cohort(worker_id) end) is not null then null
+        when v_poll.wait > '0' then v_sleeper.asleep_until + pgbaton._offer_time()
+        when v_sleeper.expected_by > v_now then least(v_sleeper.expected_by, v_now + pgbaton._offer_time())
     end;
+    v_sleeper.limited_ids := case when v_sleeper.expected_by is not null then v_queues.limited_ids end;
     if not v_is_registered then
         v_sleeper.registered_by := pg_current_xact_id();
     end if;

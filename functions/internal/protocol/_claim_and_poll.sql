@@ -41,6 +41,16 @@ begin
             wait := v_poll.wait;
             is_busy := v_poll.is_busy;
         end if;
+        if v_queues.limited_ids is not null then
+            if is_blocked then  -- an offer that it could not use ends here
+                perform pgbaton._unregister_sleeper(worker_id);
+            elsif v_claim.jobs is not null and v_poll.wait > '0' and not v_queues.limited_ids <@ array(
+                -- A queue without tenants that gave it a job has not passed it over.
+                select s.queue_id from unnest(v_claim.spans) as s where s.lane_id > 0
+            ) then
+                perform pgbaton._keep_waiting(worker_id, v_queues.limited_ids, job_types, types_by_queue, tags);
+            end if;
+        end if;
     end if;
     if key_batch_size > 1 then
         v_reserved := pgbaton._reserve_key_batches(v_claim.spans, job_types, types_by_queue, tags, key_batch_size - 1);

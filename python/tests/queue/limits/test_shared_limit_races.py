@@ -1,6 +1,7 @@
 """A limit's capacity is left to an idle worker, beside transactions that are still open."""
 
 import pytest
+from internals import idle_workers
 
 pytestmark = pytest.mark.slow
 
@@ -92,7 +93,8 @@ def test_no_slot_idles_for_a_job_that_an_open_transaction_has_locked(
     operator.rows("select pgbaton.cancel_jobs('{urgent}')")
     db.never_waits()
     assert finish_and_claim(db, running) == {}
-    assert claim(db, "mail") == {}
+    mails = "select from pgbaton.report_and_claim('[]', 'mail', %s) where kind = 'claimed'"
+    assert db.rows(mails, '[{"job_type": "mail"}]') == []
     register(db)
     assert len(claim(db, "import")) == 1
     operator.rollback()
@@ -109,3 +111,32 @@ def test_an_older_snapshot_leaves_no_slot_to_a_worker_that_has_gone(
     db.rows("select pgbaton.unregister_worker('mail')")
     assert len(claim(importer, "import")) == 1
     importer.commit()
+
+
+def test_a_refill_is_left_to_a_worker_that_is_just_returning_its_lane(
+    db, open_session, clock, sound
+):
+    db.rows("select pgbaton.create_queue('q'), pgbaton.set_tenant_mode('q')")
+    db.rows("select pgbaton.set_tenant_limits('q', rate_count => 1, rate_interval => '10 s')")
+    db.rows("select pgbaton.enqueue_batch('q', '{1,2}', job_type => 'mail', priority => 200)")
+    db.rows("select pgbaton.enqueue_job('q', job_type => 'import')")
+    assert len(claim(db, "mail")) == 1
+    assert [register(db)[1].total_seconds() for _ in range(3)][-1] == 10
+    clock.advance("10 seconds")
+    mailer = open_session()
+    mailer.begin()
+    register(mailer)
+    db.never_waits()
+    assert claim(db, "import") == {}
+    mailer.commit()
+    assert len(claim(mailer, "mail")) == 1
+    sound()
+
+
+def test_a_worker_that_its_own_registration_wakes_is_registered_again(db, running, clock):
+    """Its maintenance makes a mail due, which still has to wait for the slot."""
+    db.rows("select pgbaton.enqueue_job('q', job_type => 'mail', delay => '1 s')")
+    register(db)
+    clock.advance("1 second")
+    register(db)
+    assert idle_workers(db.conn) == 1

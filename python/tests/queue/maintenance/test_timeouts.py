@@ -158,7 +158,10 @@ BACKLOGS = {
         TENANTS + "delete from pgbaton.turn",
         "pgbaton.lane where tenant ~ '^[0-9]' and id not in (select lane_id from pgbaton.turn)",
     ),
-    "suspect jobs": (f"insert into pgbaton.suspect_job select n + 1000000 {EACH}", "pgbaton.suspect_job"),
+    "suspect jobs": (
+        f"insert into pgbaton.suspect_job select n + 1000000 {EACH}",
+        "pgbaton.suspect_job",
+    ),
     "sweep: due jobs": (
         f"select pgbaton.enqueue_job('q', delay => '1 day') {EACH}; {LATER}",
         "pgbaton.span where not ready",
