@@ -305,7 +305,10 @@ select
     (select count(*) from pgbaton.queue_limit) as limits,
     (select count(*) from pgbaton.permit) as permits,
     (select count(*) from pgbaton.queue_sample) as samples,
-    (select count(*) from pgbaton.sleeper where limited_ids is null or queue_ids is distinct from '{}') as sleepers,
+    (
+        select count(*) from pgbaton.sleeper
+        where limited_ids is null or queue_ids is distinct from '{}'
+    ) as sleepers,
     (select count(*) from pgbaton.suspect_job) as suspects,
     (select count(*) from pgbaton.lease_failure) as lease_failures,
     (select count(*) from pgbaton.inbox_row) as inbox_rows,
