@@ -33,7 +33,7 @@ class Memory:
 
 @pytest.fixture
 def memory(monkeypatch, caplog):
-    caplog.set_level(logging.INFO)
+    caplog.set_level(logging.INFO, "pgbaton.worker")
     monkeypatch.setattr("pgbaton._runtime.shared.lifecycle.resident_memory", (it := Memory()).read)
     monkeypatch.setattr("pgbaton._runtime.timing.MEMORY_POLL", 0.005)
     return it
