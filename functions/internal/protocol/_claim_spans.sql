@@ -116,8 +116,11 @@ begin
         perform pgbaton._share_keys(v_spans, v_full_los, v_has_repeated);
         perform pgbaton._wake_for_rate(limited_ids);
     end if;
+    -- Nobody was left asleep for a worker that has no job here.
     if v_wanted is not null then
-        perform pgbaton._pass_on_capacity(v_wanted);
+        if v_spans is not null or pgbaton._has_work(queue_ids, plain_ids, job_types, tags, null, types_by_queue) then
+            perform pgbaton._pass_on_capacity(v_wanted);
+        end if;
     end if;
     return v_spans;
 end;
