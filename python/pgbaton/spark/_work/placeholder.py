@@ -1,6 +1,7 @@
 """Gives Spark something to cancel while `process` has no task, without taking a slot.
 
-Spark has no public call for that. Where these ways fail, the call goes on with a warning.
+Spark has no public call for that. Where these ways fail or are untested, the call goes on with a
+warning.
 """
 
 from __future__ import annotations
@@ -17,6 +18,8 @@ from pgbaton.spark._compat import VERSION, Py4JJavaError
 from pgbaton.spark._work.isolation import CANCELLED
 
 SLEEP = "select reflect('java.lang.Thread', 'sleep', ms) from values (600000L) as pgbaton (ms)"
+TESTED_VERSIONS = ("3.5", "4.0", "4.1", "4.3")
+"""The versions of Spark whose scheduler JobPlaceholder may change."""
 log = logging.getLogger("pgbaton.spark")
 
 
@@ -55,6 +58,9 @@ class JobPlaceholder:
                 future.get()
 
     def _submit(self) -> None:
+        version = self._spark.version  # of the JVM, which need not be that of the package
+        if ".".join(version.split(".")[:2]) not in TESTED_VERSIONS:
+            raise NotImplementedError(f"that is not tested with Spark {version}")
         context = self._spark.sparkContext
         core = context._jsc.sc()
         jobs, properties = core.dagScheduler().jobIdToActiveJob(), core.getLocalProperties()
