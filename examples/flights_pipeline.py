@@ -179,6 +179,7 @@ def run(spark: SparkSession, dsn: str, folder: Path, sample: int | None = None) 
         print(f"{flown.completed:,} jobs completed in {flown.seconds:.1f} s")
         report = daily_delays(read_outcomes(spark, dsn, runs)).cache()
         write_report(report, folder)
+        flown.raise_if_incomplete()
     return report
 
 

@@ -2,7 +2,7 @@
 -- spark_ranges. A waiting or running job has no ended_at. The state is null for a job that is past retention or was
 -- deleted.
 -- duplicates: returns the earlier jobs that the run's duplicate rows stand for instead, once for each dedup_id and
--- without key and payload.
+-- without key, payload and tenant.
 -- Raises 42704 (no such run), 22004 or 22023.
 create or replace function pgbaton.spark_outcomes(
     run_id text, first_id bigint default 0, last_id bigint default 9223372036854775807, duplicates boolean default false
@@ -31,8 +31,13 @@ begin
         where g.run_id = spark_outcomes.run_id and g.lo between first_id and last_id
             and (v_queue_ids is null or g.queue_id = any (v_queue_ids))
     ), found as materialized (
-        select s.*, i.id
+        select s.*, i.id, l.tenant
         from pgbaton._spans_of_run(run_id, v_queue_ids, first_id, last_id) as s
+        left join lateral (
+            select substr(t.tag, 8) as tenant from pgbaton.lane as n cross join lateral unnest(n.tags) as t (tag)
+            where n.id = s.lane_id and t.tag like 'tenant:_%'
+            limit 1
+        ) as l on true
         cross join lateral generate_series(s.lo, s.hi) as i (id)
     )
     select
@@ -44,7 +49,8 @@ begin
             where n.queue_id = a.queue_id and n.job_id between a.id and a.id
             order by n.job_id
             limit 1
-        )
+        ),
+        f.tenant
     from asked as a
     left join found as f on f.id = a.id
     left join lateral (select n.name from pgbaton.queue as n where n.id = a.queue_id offset 0) as q on true

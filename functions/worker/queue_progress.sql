@@ -9,10 +9,12 @@
 -- horizon: how far ahead a delayed job still counts as waiting; null is any time. The end of a timed pause of
 -- its queue or tenant counts like a delay.
 -- quick: returns only one row, with a partial count, if a job is running or ready. Otherwise it reads all live jobs.
+-- rates_as_delays: a job that a rate limit holds back until after the horizon is scheduled. By default, a job that the
+-- rate of its queue or tenant holds back is ready, and a retry is backing_off under any rate.
 -- Raises PB001, PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.queue_progress(
     queues text[], job_type text default null, tags text[] default '{}', since timestamptz default null,
-    horizon interval default null, quick boolean default false
+    horizon interval default null, quick boolean default false, rates_as_delays boolean default false
 )
 returns setof pgbaton.job_progress
 language plpgsql volatile security definer
@@ -70,14 +72,20 @@ begin
                 )
             ) as s
             cross join lateral pgbaton._span_status(pgbaton._live_span(s.lo), 'infinity', v_horizon_at) as t
-            where t.status = 'ready'
+            where case
+                when t.status <> 'ready' then false
+                when rates_as_delays
+                    then not exists (select from pgbaton._rate_limited_lanes(array[l.id], v_horizon_at))
+                else true
+            end
             limit 1
         ) as f;
         if found then
             return;
         end if;
     end if;
-    return query select p.* from pgbaton._progress(v_lane_ids, null, null, since, horizon, 'work') as p;
+    return query
+    select p.* from pgbaton._progress(v_lane_ids, null, null, since, horizon, 'work', rates_as_delays is true) as p;
     return query
     select
         (select q.name from pgbaton.queue as q where q.id = h.queue_id), 'completed', null::text,

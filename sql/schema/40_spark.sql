@@ -220,10 +220,12 @@ create type pgbaton.run_outcome as (
     ended_at timestamptz,
     last_error text,
     result jsonb,
-    dedup_id text
+    dedup_id text,
+    tenant text
 );
 comment on type pgbaton.run_outcome is
-'The outcome of a job of a run. attempt: attempts made; last_error: of the last failed attempt.';
+'The outcome of a job of a run. attempt: attempts made; last_error: of the last failed attempt. tenant: null if
+the job has none.';
 
 create type pgbaton.run_report as (
     queue text,

@@ -13,7 +13,9 @@ begin
         raise exception using
             errcode = 'PB013',
             message = format('run "%s" was started with different data', done.run_id),
-            hint = 'Different data, or a different list of databases, needs a new run_id. '
+            hint = 'The run is already enqueued. If only a column such as the current time differs, a new run_id '
+                'would enqueue every row twice: do not send it again, and give that column a fixed value from now on. '
+                'Other rows, or a different list of databases, need a new run_id. '
                 'A stream that restarts with a new checkpoint needs a new stream_id.';
     elsif compare_rows and done.fingerprint <> fingerprint then
         raise exception using

@@ -8,7 +8,8 @@ begin
         raise exception using
             errcode = 'PB013',
             message = format('run "%s" was started with different data', run.run_id),
-            hint = 'Different data needs a new run_id. '
+            hint = 'If only a column such as the current time differs, give it its earlier value: a new run_id '
+                'would enqueue twice what the run has already added. Other rows need a new run_id. '
                 'A different stream or queue, or a stream that restarts with a new checkpoint, needs a new stream_id.';
     end if;
     raise exception using
@@ -17,6 +18,7 @@ begin
             'run "%s" is being sent %s, but was started %s',
             run.run_id, pgbaton._parts_text(parts), pgbaton._parts_text(run.parts)
         ),
-        hint = 'Send it again with the original partitioning. Different data needs a new run_id.';
+        hint = 'Send it again with the original partitioning: a new run_id would enqueue twice what the run has '
+            'already added. Other rows need a new run_id.';
 end;
 $$;

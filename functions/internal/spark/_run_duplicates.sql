@@ -1,5 +1,5 @@
--- The outcomes of the jobs outside a run that its duplicate rows stand for. The key and payload are left out, since
--- another producer may have enqueued them.
+-- The outcomes of the jobs outside a run that its duplicate rows stand for. The key, payload and tenant are left out,
+-- since another producer may have enqueued them.
 create or replace function pgbaton._run_duplicates(run_id text, queue_ids integer[], first_id bigint, last_id bigint)
 returns setof pgbaton.run_outcome
 language plpgsql stable
@@ -15,7 +15,7 @@ begin
     return query
     select
         d.job_id, (select q.name from pgbaton.queue as q where q.id = d.queue_id), d.part, null::text, null::jsonb,
-        s.state, s.resolution, s.attempt, s.claimed_at, s.ended_at, e.last_error, e.result, d.dedup_id
+        s.state, s.resolution, s.attempt, s.claimed_at, s.ended_at, e.last_error, e.result, d.dedup_id, null::text
     from (
         select n.job_id, n.queue_id, n.dedup_id, min(n.part) as part from pgbaton.enqueue_duplicate as n
         where n.run_id = _run_duplicates.run_id and n.job_id between first_id and last_id and not n.job_id <@ v_own

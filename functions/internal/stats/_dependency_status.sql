@@ -1,8 +1,8 @@
 -- The status of jobs that wait for other jobs, taken from the worst of their direct and indirect blockers: "dependency"
 -- (a blocker will not complete without an operator), "paused dependency", "scheduled" or "waiting". A blocker in a
--- queue where the caller lacks the action counts as waiting.
+-- queue where the caller lacks the action counts as waiting. rates_as_delays: as for queue_progress.
 create or replace function pgbaton._dependency_status(
-    job_ids bigint[], at timestamptz, horizon_at timestamptz, action text
+    job_ids bigint[], at timestamptz, horizon_at timestamptz, action text, rates_as_delays boolean default false
 )
 returns table (job_id bigint, status text)
 language plpgsql volatile
@@ -24,6 +24,10 @@ begin
             u.id, u.is_foreign, pgbaton._live_span(u.id) as span,
             array(select b.blocker_id from pgbaton._blockers_of(u.id) as b where not u.is_foreign) as blocker_ids
         from upstream as u
+    ), limited as materialized (
+        select l.id
+        from pgbaton._rate_limited_lanes(array(select distinct (n.span).lane_id from nodes as n), horizon_at) as l (id)
+        where rates_as_delays
     ), sources as (
         select n.id, case
             when n.is_foreign then 'waiting'  -- reveals nothing about an inaccessible job
@@ -32,6 +36,10 @@ begin
             when t.status = 'failed' then 'dependency'
             when t.status in ('paused queue', 'paused key') then 'paused dependency'
             when t.status = 'scheduled' then 'scheduled'
+            when rates_as_delays and t.status in ('ready', 'waiting', 'backing_off') and (
+                (n.span).lane_id in (select l.id from limited as l)
+                or pgbaton._is_key_rate_limited((n.span).queue_id, (n.span).singleton_key, horizon_at)
+            ) then 'scheduled'
             -- A job without blockers, or with one that appeared during this statement, is about to make progress.
             when t.status not in ('key', 'dependency') or n.blocker_ids = '{}' or exists (
                 select from unnest(n.blocker_ids) as b (id) where b.id not in (select u.id from upstream as u)

@@ -1,6 +1,7 @@
 -- The rows of queue_progress for the live jobs in some lanes, or in the id ranges los[i] to his[i].
 create or replace function pgbaton._progress(
-    lane_ids integer[], los bigint[], his bigint[], since timestamptz, horizon interval, action text
+    lane_ids integer[], los bigint[], his bigint[], since timestamptz, horizon interval, action text,
+    rates_as_delays boolean default false
 )
 returns setof pgbaton.job_progress
 language plpgsql volatile
@@ -11,24 +12,36 @@ declare
 begin
     return query
     with spans as materialized (
-        select s.lo, s.hi, s.queue_id, s.singleton_key, s.changed_at, t.status
+        select s.lo, s.hi, s.queue_id, s.lane_id, s.singleton_key, s.changed_at, t.status
         from pgbaton.span as s
         cross join lateral pgbaton._span_status(s, v_now, v_horizon_at) as t
         where lane_ids is not null and (s.lane_id in (select unnest(lane_ids))) is true
         union all
-        select greatest(s.lo, r.lo), least(s.hi, r.hi), s.queue_id, s.singleton_key, s.changed_at, s.status
+        select greatest(s.lo, r.lo), least(s.hi, r.hi), s.queue_id, s.lane_id, s.singleton_key, s.changed_at, s.status
         from unnest(los, his) as r (lo, hi)
         cross join lateral (
-            select n.lo, n.hi, n.queue_id, n.singleton_key, n.changed_at, t.status
+            select n.lo, n.hi, n.queue_id, n.lane_id, n.singleton_key, n.changed_at, t.status
             from pgbaton.span as n
             cross join lateral pgbaton._span_status(n, v_now, v_horizon_at) as t
             where pgbaton._overlaps(n.lo, n.hi, r.lo, r.hi)
             offset 0
         ) as s
+    ), limited as materialized (
+        select l.id
+        from pgbaton._rate_limited_lanes(array(select distinct s.lane_id from spans as s), v_horizon_at) as l (id)
+        where rates_as_delays
     ), groups as materialized (
         select
             s.queue_id, s.singleton_key, s.lo as job_id, s.hi - s.lo + 1 as jobs,
-            case when s.status = 'failed' and s.changed_at < since then 'failed_earlier' else s.status end as status
+            case
+                when s.status = 'failed' and s.changed_at < since then 'failed_earlier'
+                when not rates_as_delays or s.status not in ('ready', 'waiting', 'backing_off') then s.status
+                when s.lane_id in (select l.id from limited as l) then 'scheduled'
+                -- A claim delays a job that the rate of its key holds back, but a retry keeps its status.
+                when s.status = 'backing_off'
+                    and pgbaton._is_key_rate_limited(s.queue_id, s.singleton_key, v_horizon_at) then 'scheduled'
+                else s.status
+            end as status
         from spans as s
         where s.status not in ('key', 'dependency')
         union all
@@ -40,23 +53,31 @@ begin
         select k.queue_id, k.singleton_key, coalesce(h.lo, k.lo), k.jobs, case
             when h.status = 'failed' then 'failed job'
             when h.status in ('scheduled', 'dependency') then h.status
+            when not rates_as_delays then 'waiting'
+            when k.lane_id in (select l.id from limited as l) then 'scheduled'
+            when h.status <> 'running' and h.lane_id in (select l.id from limited as l) then 'scheduled'
+            when h.status = 'backing_off'
+                and pgbaton._is_key_rate_limited(k.queue_id, k.singleton_key, v_horizon_at) then 'scheduled'
             else 'waiting'
         end
         from (
-            select s.queue_id, s.singleton_key, min(s.lo) as lo, sum(s.hi - s.lo + 1)::bigint as jobs
+            select
+                s.queue_id, s.singleton_key, min(s.lo) as lo, sum(s.hi - s.lo + 1)::bigint as jobs,
+                case when min(s.lane_id) = max(s.lane_id) then min(s.lane_id) end as lane_id
             from spans as s
             where s.status = 'key'
             group by s.queue_id, s.singleton_key
         ) as k
         left join lateral (
-            select n.lo, t.status from pgbaton._key_holders(k.queue_id, k.singleton_key) as n
+            select n.lo, n.lane_id, t.status from pgbaton._key_holders(k.queue_id, k.singleton_key) as n
             cross join lateral pgbaton._span_status(n, v_now, v_horizon_at) as t
             limit 1
         ) as h on true
     ), resolved as materialized (
         select jsonb_object_agg(d.job_id, d.status) as statuses
         from pgbaton._dependency_status(
-            array(select g.job_id from groups as g where g.status = 'dependency'), v_now, v_horizon_at, action
+            array(select g.job_id from groups as g where g.status = 'dependency'), v_now, v_horizon_at, action,
+            rates_as_delays
         ) as d
     ), counted as (
         select

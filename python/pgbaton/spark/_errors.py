@@ -29,6 +29,8 @@ OF_A_ROW = {"PB002", "PB005", "PB011"}
 CONNECTION_FAILURE = "08006"
 # The prefix of a message that names a row of the statement.
 NUMBERED = re.compile(r"^(singleton_key|dedup_id|payload) 1\b")
+_NOT_TEXT = re.compile(r"holds (a NUL character|bytes that are not UTF-8)")
+BINARY_HINT = 'Convert a binary column to text with hex, such as key=F.hex("id").'
 
 
 class Refused(Exception):
@@ -137,13 +139,18 @@ class Refusal:
         hint = self.hint and self.hint.removesuffix(" It is row 1.")
         return replace(self, message=NUMBERED.sub(r"\1", message), hint=hint)
 
+    @property
+    def advice(self) -> str | None:
+        """The hint, or the one for text that may be a binary column."""
+        return self.hint or (BINARY_HINT if _NOT_TEXT.search(self.message) else None)
+
     def throw(self, looks: str = "") -> NoReturn:
         """Raises the SQLSTATE's exception class, as if the driver had sent the statement.
 
         `looks` tells the user how to find the row.
         """
         place = f" ({self.place}{looks})" if self.place else ""
-        raise_database_error(self.sqlstate, self.message + place, self.hint)
+        raise_database_error(self.sqlstate, self.message + place, self.advice)
 
 
 class RowRefused(Exception):

@@ -10,12 +10,13 @@ from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from psycopg import sql
+from psycopg import errors, sql
 from psycopg.rows import class_row, dict_row
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
-from pyspark.sql.types import DataType
+from pyspark.sql.types import DataType, StructType
 
+from pgbaton.errors import IncompatibleServer
 from pgbaton.models import JobProgress
 from pgbaton.spark import _databases
 from pgbaton.spark._dsn import HAS_PROGRESS, Target
@@ -24,7 +25,7 @@ from pgbaton.spark._field_names import renamer
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, IdRange, check_partitions
 from pgbaton.spark._remaining import UNFINISHED, blocked_by, count
 from pgbaton.spark._typed import data_type, parsed
-from pgbaton.spark._views import OUTCOME, csv_list, schema_of
+from pgbaton.spark._views import OUTCOME, TENANT, csv_list, schema_of
 from pgbaton.spark._workers import require_workers
 from pgbaton.spark._write.enqueue import Enqueued
 
@@ -122,6 +123,7 @@ def wait(
     include_duplicates: bool = False,
     payload_schema: str | DataType | None = None,
     result_schema: str | DataType | None = None,
+    include_tenant: bool = False,
 ) -> DataFrame:
     """Waits until each job of a run has finished or is blocked, and returns their outcomes.
 
@@ -142,6 +144,7 @@ def wait(
         include_duplicates (bool): as for `outcomes`. Those earlier jobs are not waited for.
         payload_schema (str | DataType): as for `outcomes`.
         result_schema (str | DataType): as for `outcomes`.
+        include_tenant (bool): as for `outcomes`.
 
     Returns:
         DataFrame: as that of `outcomes`.
@@ -161,6 +164,7 @@ def wait(
     return outcomes(
         spark, dsn, run_id, partitions=partitions, include_duplicates=include_duplicates,
         payload_schema=kinds.get("payload"), result_schema=kinds.get("result"),
+        include_tenant=include_tenant,
     )  # fmt: skip
 
 
@@ -174,6 +178,7 @@ def outcomes(
     include_duplicates: bool = False,
     payload_schema: str | DataType | None = None,
     result_schema: str | DataType | None = None,
+    include_tenant: bool = False,
 ) -> DataFrame:
     """The current state of each job of a run, including unfinished ones.
 
@@ -189,6 +194,8 @@ def outcomes(
         payload_schema (str | DataType): parse the payloads, such as "name string, age int". Names
             match in any case. A value that does not fit fails the action. Default: JSON text.
         result_schema (str | DataType): the same for the results.
+        include_tenant (bool): add the last column `tenant`, which is null for a job without one and
+            for a duplicate. Default false.
 
     Returns:
         DataFrame: one row for each job: id, queue, part (0 unless sent to enqueue_inbox),
@@ -204,12 +211,14 @@ def outcomes(
     run_id = _run_id(run_id)
     kinds = _kinds(spark, payload=payload_schema, result=result_schema)
     require_workers(spark)
+    schema = schema_of(OUTCOME | TENANT if include_tenant else OUTCOME)
     frames = (
-        _outcomes(spark, t, run_id, partitions, include_duplicates, kinds) for t in _targets(dsn)
+        _outcomes(spark, target, run_id, partitions, include_duplicates, schema, kinds)
+        for target in _targets(dsn)
     )
     rows = _databases.combined(dsn, frames)
     # Last, so that `database` keeps its position.
-    added = ["dedup_id", "is_duplicate"] if include_duplicates else ["dedup_id"]
+    added = [name for name in ("dedup_id", "is_duplicate", "tenant") if name in rows.columns]
     rows = rows.select(*(name for name in rows.columns if name not in added), *added)
     for name, kind in kinds.items():
         rows = parsed(rows, name, kind)
@@ -243,19 +252,31 @@ def _outcomes(
     run_id: str,
     partitions: int,
     include_duplicates: bool,
+    schema: StructType,
     kinds: dict[str, DataType],
 ) -> DataFrame:
     def read(ranges: list[IdRange], are_duplicates: bool) -> DataFrame:
         return spark.range(0, len(ranges), 1, max(1, min(partitions, len(ranges)))).mapInArrow(
-            partial(_read_outcomes, target, run_id, ranges, are_duplicates, kinds),
-            schema_of(OUTCOME),
+            partial(_read_outcomes, target, run_id, ranges, are_duplicates, schema, kinds), schema
         )
 
+    if "tenant" in schema.names:
+        _require_tenant_column(target)
     own = read(_ranges(target, run_id, partitions), are_duplicates=False)
     if not include_duplicates:
         return own
     earlier = read([ALL_IDS], are_duplicates=True).withColumn("is_duplicate", F.lit(True))
     return own.withColumn("is_duplicate", F.lit(False)).union(earlier)
+
+
+def _require_tenant_column(target: Target) -> None:
+    try:
+        with target.connect() as connection:
+            connection.execute("select (null::pgbaton.run_outcome).tenant")
+    except errors.UndefinedColumn:
+        raise IncompatibleServer(
+            "this database is too old for include_tenant: run `pgbaton upgrade` first"
+        ) from None
 
 
 def _wait_for(
@@ -320,6 +341,7 @@ def _read_outcomes(
     run_id: str,
     ranges: list[IdRange],
     are_duplicates: bool,
+    schema: StructType,
     kinds: dict[str, DataType],
     numbers: Iterator[pa.RecordBatch],
 ) -> Iterator[pa.RecordBatch]:
@@ -327,7 +349,6 @@ def _read_outcomes(
 
     from pgbaton.spark._arrow import read_batches
 
-    schema = schema_of(OUTCOME)
     renamers = {schema.names.index(name): renamer(kind) for name, kind in kinds.items()}
     for number in (n for batch in numbers for n in batch.column(0).to_pylist()):
         query = sql.SQL("select {} from pgbaton.spark_outcomes({}, {}, {}, {})").format(

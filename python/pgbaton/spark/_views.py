@@ -47,6 +47,7 @@ OUTCOME: dict[str, DataType] = {
     **{"state": _TEXT, "resolution": _TEXT, "attempt": _INT, "claimed_at": _INSTANT},
     **{"ended_at": _INSTANT, "last_error": _TEXT, "result": _TEXT, "dedup_id": _TEXT},
 }
+TENANT: dict[str, DataType] = {"tenant": _TEXT}
 
 
 def schema_of(columns: dict[str, DataType]) -> StructType:

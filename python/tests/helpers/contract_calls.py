@@ -428,7 +428,9 @@ def supervise(client: Client) -> None:
     assert [suspect.job_id for suspect in client.isolated_jobs(job.lease_token)] == [job_id]
     assert client.report_crash(["child"], "killed") == 1
     later = datetime.now(UTC) + timedelta(hours=1)
-    [row] = client.queue_progress(["supervised"], "", [], later, timedelta(0), quick=True)
+    [row] = client.queue_progress(
+        ["supervised"], "", [], later, timedelta(0), quick=True, rates_as_delays=True
+    )
     assert (row.status, row.jobs, row.job_id) == ("failed_earlier", 1, job_id)
     [status] = client.job_statuses([job_id])
     assert (status.status, status.last_error) == ("failed", "killed")

@@ -827,6 +827,7 @@ class WorkerCalls(Caller):
         since: datetime | None = None,
         horizon: Interval | None = None,
         quick: bool | None = None,
+        rates_as_delays: bool | None = None,
     ) -> list[JobProgress]:
         """Counts jobs by status, to tell whether queues are drained, backing off or blocked.
 
@@ -840,6 +841,8 @@ class WorkerCalls(Caller):
                 scheduled; default any time.
             quick (bool): return one partial count if a job is running or ready, instead of
                 reading all live jobs. Default false.
+            rates_as_delays (bool): count a job as scheduled if a rate limit holds it back until
+                after the horizon. Default false.
 
         Returns:
             list[JobProgress]: one for each queue, status and cause that has jobs.
@@ -853,6 +856,7 @@ class WorkerCalls(Caller):
             since=instant(since),
             horizon=interval(horizon),
             quick=boolean(quick),
+            rates_as_delays=boolean(rates_as_delays),
         )
 
     async def job_statuses(self, job_ids: Iterable[int]) -> list[JobStatus]:

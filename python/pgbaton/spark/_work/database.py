@@ -30,7 +30,9 @@ T = TypeVar("T")
 class Database:
     """Reads what became of the call's jobs, and tells the tasks that the driver is alive."""
 
-    def __init__(self, dsn: Dsn, plan: Plan, horizon: timedelta) -> None:
+    def __init__(
+        self, dsn: Dsn, plan: Plan, horizon: timedelta, rates_as_delays: bool = False
+    ) -> None:
         text = resolve(dsn)
         target, given = Target.resolve(text, oldest=HAS_PROGRESS), conninfo_to_dict(text)
         has_standbys = "," in f"{given.get('host')}{given.get('hostaddr')}"
@@ -40,7 +42,8 @@ class Database:
             clock = connection.execute("select clock_timestamp()", binary=True)
             self.since: datetime = clock.fetchall()[0][0]
         self._plan = plan
-        self._horizon = horizon
+        self.horizon = horizon
+        self._rates_as_delays = rates_as_delays or None  # an older database lacks the argument
         self._job_types: Sequence[str | None] = plan.job_types or [None]
         self._has_reasons = True
         self._reading = Client(self.dsn)
@@ -52,7 +55,9 @@ class Database:
         return [
             row
             for job_type in self._job_types
-            for row in read(job_type, self._plan.tags, since, self._horizon, quick)
+            for row in read(
+                job_type, self._plan.tags, since, self.horizon, quick, self._rates_as_delays
+            )
         ]
 
     def any_jobs(self) -> list[JobProgress]:

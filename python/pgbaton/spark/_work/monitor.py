@@ -27,6 +27,9 @@ TIMEOUT_ADVICE = (
     "A thread cannot be stopped: the job completes if the handler returns before the lease expires,"
     " and loses the attempt otherwise. Give its calls a timeout of their own, or use `async def`"
 )
+NO_TYPE_ADVICE = (
+    "it was enqueued without a type. Pass job_type=lit({!r}) to enqueue, or job_type='' to process"
+)
 log = logging.getLogger("pgbaton.spark")
 
 
@@ -57,7 +60,9 @@ class Monitor:
             statuses = database.statuses(rows)
             state.rows += rows
             state.blocked_by += blocked_by(rows, statuses)
-            state.waiting_for += waiting_for(self._plan, rows, statuses, has_crashed)
+            state.waiting_for += waiting_for(
+                self._plan, rows, statuses, has_crashed, database.horizon
+            )
         return state
 
     def watch(self, is_idle: bool) -> None:
@@ -124,9 +129,16 @@ class Monitor:
             log.warning("pgbaton: %s", cause)
         if scheduled := count(state.rows, "scheduled"):
             log.warning(
-                "pgbaton: %s left scheduled, because of a delay or snooze beyond the horizon:"
-                " pass a longer horizon, or call process again later",
+                "pgbaton: %s left scheduled, because a delay, snooze, pause or rate ends beyond the"
+                " horizon: pass a longer horizon, or call process again later",
                 f"{scheduled:,} job{'s' * (scheduled != 1)}",
+            )
+        if earlier := count(state.rows, "failed_earlier"):
+            log.warning(
+                "pgbaton: %s from before this call, counted in failed_earlier and not in failed:"
+                " retry or skip each, and call raise_if_incomplete() on the result to fail the"
+                " program until then",
+                f"{earlier:,} dead letter{'s' * (earlier != 1)}",
             )
         if not state.rows and (self._plan.job_types or self._plan.tags):
             self._warn_of_filter()
@@ -134,9 +146,12 @@ class Monitor:
     def _warn_of_filter(self) -> None:
         for database in self._databases:
             for job in database.statuses(database.any_jobs()[:1]).values():
+                advice = "check the spelling"
+                if self._plan.job_types and "" not in self._plan.job_types and not job.job_type:
+                    advice = NO_TYPE_ADVICE.format(self._plan.job_types[0])
                 log.warning(
-                    "pgbaton: no job has the job_type %s and tags %s, but job %s has %s and %s:"
-                    " check the spelling",
+                    "pgbaton: no job has the job_type %s and tags %s, but job %s has %s and %s: %s",
                     " or ".join(map(shortened, self._plan.job_types or [job.job_type])),
                     *(list(self._plan.tags), job.job_id, shortened(job.job_type), job.job_tags),
+                    advice,
                 )

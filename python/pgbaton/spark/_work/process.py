@@ -17,7 +17,14 @@ from pyspark.sql.types import DataType
 
 from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.outcomes import Rules, check_rules
-from pgbaton._serde.arguments import argument, check_duration, integer, required, wrong_type
+from pgbaton._serde.arguments import (
+    argument,
+    boolean,
+    check_duration,
+    integer,
+    required,
+    wrong_type,
+)
 from pgbaton.models import FailedAttempts
 from pgbaton.spark._errors import plain_errors
 from pgbaton.spark._progress import progress
@@ -32,6 +39,8 @@ from pgbaton.spark._work.spec import WorkerSpec, check_option_names
 from pgbaton.spark._work.task_pool import TaskPool
 from pgbaton.spark._workers import require_workers
 
+DEAD_LETTER_ADVICE = "retry or skip each dead letter: `pgbaton job retry`, `pgbaton job skip`"
+
 
 @dataclass(frozen=True)
 class Processed:
@@ -40,7 +49,7 @@ class Processed:
     completed: int
     """Jobs that completed during the call, also by other workers of the same queues."""
     failed: int
-    """Jobs that failed permanently during the call."""
+    """Jobs that failed permanently during the call; see also failed_earlier."""
     blocked: int
     """Jobs that cannot run until an operator acts."""
     scheduled: int
@@ -64,6 +73,28 @@ class Processed:
         """Whether the call ended at its timeout, with jobs that could still run."""
         return self.unfinished > 0
 
+    def raise_if_incomplete(self) -> None:
+        """Fails the program unless the queues are empty, so that its scheduler notices.
+
+        A dead letter counts until an operator retries, skips or deletes it, whichever call it
+        failed in. A repeated program therefore fails again.
+
+        Raises:
+            RuntimeError: a job is failed, blocked, scheduled or unfinished.
+        """
+        left = {
+            "failed": self.failed,
+            "failed earlier": self.failed_earlier,
+            "blocked": self.blocked,
+            "scheduled": self.scheduled,
+            "unfinished": self.unfinished,
+        }
+        if counts := ", ".join(f"{jobs:,} {status}" for status, jobs in left.items() if jobs):
+            lines = [f"jobs remain: {counts}", *self.blocked_by, *self.waiting_for]
+            if self.failed or self.failed_earlier:
+                lines.append(DEAD_LETTER_ADVICE)
+            raise RuntimeError("\n  ".join(lines))
+
 
 @plain_errors()
 def process(
@@ -85,6 +116,7 @@ def process(
     key_batches: bool = False,
     payload_schema: DataType | str | None = None,
     stream: StreamingQuery | None = None,
+    rates_as_delays: bool = False,
     **worker_options: Any,
 ) -> Processed:
     """Runs a Worker in each of some Spark tasks, until nothing can run without an operator.
@@ -119,6 +151,9 @@ def process(
             dates and bytes as in a Row; default plain JSON values.
         stream (StreamingQuery): a query that feeds the queues. The call continues while it is
             active, and raises its error if it fails. Default none.
+        rates_as_delays (bool): leave the jobs that a rate limit holds back until after the horizon,
+            and count them as scheduled. Default false: the call waits for the rates of queues and
+            tenants, and warns of such a wait.
         **worker_options: arguments of `Worker`, such as capacity or key_batch_size. A worker_id is
             the prefix of the workers' names.
 
@@ -141,6 +176,8 @@ def process(
     check_rules(rules)
     with argument("job_timeout"):
         check_duration(job_timeout)
+    with argument("rates_as_delays"):
+        boolean(rates_as_delays)
     options: dict[str, Any] = {"job_type": job_type, "timeout": job_timeout, "rules": rules}
     if batch := batch or key_batches or max_size is not None or max_wait is not None:
         options |= {"max_size": max_size, "max_wait": max_wait, "key_batches": key_batches}
@@ -155,7 +192,8 @@ def process(
     plan = _plan(spark, spec, driver_id)
     deadline = inf if timeout is None else started + timeout.total_seconds()
     with ExitStack() as stack:
-        databases = [stack.enter_context(closing(Database(each, plan, horizon))) for each in dsns]
+        opened = (Database(each, plan, horizon, rates_as_delays) for each in dsns)
+        databases = [stack.enter_context(closing(each)) for each in opened]
         require_workers(spark)
         monitor = Monitor(plan, databases)
         pool = TaskPool(spark, plan, [database.dsn for database in databases])

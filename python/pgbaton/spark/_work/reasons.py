@@ -14,6 +14,7 @@ from pgbaton.spark._work.worker_process import CRASH
 
 SILENCE = timedelta(seconds=10)
 """A worker with jobs sends a heartbeat every second. This decides only the wording."""
+RATE_ADVICE = "That is beyond the horizon: pass rates_as_delays=True to leave such jobs for later"
 SENTENCES = {
     "ready": "a free worker, or a free slot in Spark",
     "crashed": "a new worker to run job {job} again, after {error}",
@@ -41,14 +42,15 @@ class Reason:
     queue: str
     kind: str
     sentence: str
-
-    @property
-    def is_unexpected(self) -> bool:
-        return self.kind in ("silent worker", "other filter")
+    is_unexpected: bool = False
 
 
 def waiting_for(
-    plan: Plan, rows: Sequence[JobProgress], statuses: Mapping[int, JobStatus], has_crashed: bool
+    plan: Plan,
+    rows: Sequence[JobProgress],
+    statuses: Mapping[int, JobStatus],
+    has_crashed: bool,
+    horizon: timedelta,
 ) -> Iterator[Reason]:
     """One reason for each queue and kind, from the examples of the rows."""
     seen = set()
@@ -69,7 +71,12 @@ def waiting_for(
                 wait=f"{(job.wait or timedelta()).total_seconds():,.0f} s",
                 error=excerpt(job.last_error or "an error"),
             )
-            yield Reason(row.queue, kind, f"queue {shortened(row.queue)} waits for {what}")
+            sentence = f"queue {shortened(row.queue)} waits for {what}"
+            is_late = (job.wait or timedelta()) > horizon and row.status != "scheduled"
+            if kind == "rate limit" and is_late:
+                yield Reason(row.queue, kind, f"{sentence}. {RATE_ADVICE}", is_unexpected=True)
+            else:
+                yield Reason(row.queue, kind, sentence, kind in ("silent worker", "other filter"))
 
 
 def _kind_of_ready(plan: Plan, job: JobStatus, has_crashed: bool) -> str:

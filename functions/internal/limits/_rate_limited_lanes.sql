@@ -1,0 +1,26 @@
+-- Those of the lanes in which the rate of the queue or of the tenant allows no start until after the given time.
+create or replace function pgbaton._rate_limited_lanes(lane_ids integer[], until timestamptz)
+returns setof integer
+language plpgsql volatile
+as $$
+begin
+    return query
+    with tenants as materialized (
+        select l.queue_id, l.tenant, array_agg(l.id) as ids from pgbaton.lane as l
+        where l.id = any (lane_ids)
+        group by l.queue_id, l.tenant
+    ), queues as materialized (
+        select
+            q.queue_id, pgbaton._next_start(q.queue_id, pgbaton._now()) > until as is_limited,
+            pgbaton._has_tenant_rate(q.queue_id) as has_tenant_rate
+        from (select distinct t.queue_id from tenants as t) as q
+    )
+    select unnest(t.ids) from tenants as t
+    inner join queues as q on q.queue_id = t.queue_id
+    where case
+        when q.is_limited then true
+        when q.has_tenant_rate and t.tenant <> ''
+            then (pgbaton._tenant_capacity(t.queue_id, t.tenant, until)).held_by = 'rate'
+    end;
+end;
+$$;
