@@ -13,6 +13,7 @@ from uuid import UUID
 
 from pgbaton._serde.arguments import json_value
 from pgbaton._serde.json_text import JsonText
+from pgbaton.spark._work.row_results import rows_as_dicts
 
 JSONB_BYTES = 2**28
 _json = json.JSONEncoder(allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode
@@ -24,6 +25,7 @@ def result_text(value: Any) -> JsonText:
     Raises:
         TypeError, ValueError: JSON or PostgreSQL has no form for it.
     """
+    value = rows_as_dicts(value)
     try:
         text = _json(value)  # much faster, if it is plain JSON
     except (TypeError, ValueError):
@@ -78,7 +80,7 @@ def _text(value: Any) -> str:
         return "{" + ",".join(f"{_name(key)}:{_text(one)}" for key, one in value.items()) + "}"
     if isinstance(value, list | tuple):
         return "[" + ",".join(map(_text, value)) + "]"
-    return _text(_simpler(value))
+    return _text(rows_as_dicts(_simpler(value)))
 
 
 def _name(key: Any) -> str:

@@ -10,11 +10,10 @@ import io
 import pickle
 import sys
 import threading
-from contextlib import suppress
 from copy import deepcopy
-from dataclasses import dataclass, is_dataclass, replace
+from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, get_type_hints
+from typing import Any
 
 import pyspark
 from pyspark import TaskContext, cloudpickle
@@ -22,6 +21,12 @@ from pyspark.accumulators import Accumulator, _accumulatorRegistry
 from pyspark.sql import SparkSession
 
 from pgbaton.spark._jdbc import is_connect
+from pgbaton.spark._work.classes import (
+    UnsendableClass,
+    rebuild_if_incomplete,
+    reduce_constraints,
+    repaired,
+)
 from pgbaton.tasks import Task, can_be_found, copy_of, find
 
 LARGE_BYTES = 2**20
@@ -48,6 +53,8 @@ class Pickled:
         pickler = _Pickler(file := io.BytesIO())
         try:
             pickler.dump(value)
+        except UnsendableClass as error:
+            raise pickle.PicklingError(f"the executors cannot be sent {error}") from None
         except Exception as error:
             raise pickle.PicklingError(
                 "the handler, or another function given to process, uses an object that cannot be"
@@ -108,20 +115,10 @@ class _Pickler(cloudpickle.CloudPickler):
             return lookup, (number,)
         reduced = super().reducer_override(value)
         if isinstance(value, type) and reduced is not NotImplemented and len(reduced) > 2:
-            _make_decodable(value, attributes=reduced[2][0])
-        return reduced
-
-
-def _make_decodable(kind: type, attributes: dict[str, Any]) -> None:
-    """Prepares a class that is sent by value for a task's codec.
-
-    msgspec's cache cannot be pickled, and the names in annotations exist only on the driver.
-    """
-    was_decoded = attributes.pop("__msgspec_cache__", None) is not None
-    if (was_decoded or is_dataclass(kind)) and (own := attributes.get("__annotations__")):
-        with suppress(AttributeError, NameError, SyntaxError, TypeError):  # not a task's argument
-            hints = get_type_hints(kind, include_extras=True)
-            attributes["__annotations__"] = {name: hints[name] for name in own}
+            if rebuild_if_incomplete(value):
+                reduced = super().reducer_override(value)
+            return repaired(value, reduced)
+        return reduce_constraints(value) if reduced is NotImplemented else reduced
 
 
 def is_importable(task: Task[..., Any]) -> bool:

@@ -16,6 +16,7 @@ from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import NOT_AWAITED, Fail, UnstorableResult
 from pgbaton.spark._work.payloads import DecimalLoader, Mismatch, typed
 from pgbaton.spark._work.results import builtin, result_text
+from pgbaton.spark._work.row_results import rows_as_dicts
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
 
@@ -88,7 +89,7 @@ class TaskCall:
             return result
         try:
             codec = copy(self.task._codec)
-            codec._fallback = builtin
-            return codec.encode(result)
+            codec._fallback = lambda value: rows_as_dicts(builtin(value))
+            return codec.encode(rows_as_dicts(result))
         except Exception as error:
             raise UnstorableResult.because(error) from None
