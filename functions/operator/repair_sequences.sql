@@ -40,6 +40,7 @@ begin
                     from pgbaton.span as s
                 ), 0),
                 ('pgbaton.position_seq', (select max(t.position) from pgbaton.turn as t), 0),
+                ('pgbaton.position_seq', (select max(j.position) from pgbaton.joint_turn as j), 0),
                 ('pgbaton.lease_token_seq', (
                     select greatest(max(s.lease_token % pgbaton._first_key_batch_token()), pgbaton._token_clock())
                     from pgbaton.span as s

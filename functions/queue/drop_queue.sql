@@ -57,7 +57,9 @@ begin
     delete from pgbaton.queue_limit as l where l.queue_id = v_queue.id;
     delete from pgbaton.lease_loss as l where l.queue_id = v_queue.id;
     delete from pgbaton.watermark as w using pgbaton.lane as l
-    where w.kind in ('lane', 'turn') and w.lane_id = l.id and l.queue_id = v_queue.id;
+    where w.kind in ('lane', 'turn') and w.lane_id = l.id and l.queue_id = v_queue.id
+        and (w.kind = 'lane' or l.id < 0);
+    delete from pgbaton.watermark as w where w.kind = 'turn' and w.lane_id = v_queue.id;
     delete from pgbaton.rewind as r using pgbaton.lane as l where r.lane_id = l.id and l.queue_id = v_queue.id;
     delete from pgbaton.lane as l where l.queue_id = v_queue.id;
     delete from pgbaton.queue as q where q.id = v_queue.id;

@@ -21,6 +21,28 @@ create index turn_ring_idx on pgbaton.turn (ring_id, position);
 -- A transaction adds one private turn to a lane, without a read that could fail under SERIALIZABLE.
 create unique index turn_private_idx on pgbaton.turn (added_by, lane_id) where added_by is not null;
 
+create table pgbaton.joint_turn (
+    position bigint not null,
+    queue_id integer not null,
+    priority integer not null,
+    tenant text collate "C" not null,
+    lane_ids integer[] not null,
+    ring_ids integer[] not null,
+    constraint joint_turn_pkey primary key (queue_id, priority, position)
+) with (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_threshold = 5000);
+comment on table pgbaton.joint_turn is
+'One turn for several lanes of a tenant, so that a claim moves one row however many job types and tags the tenant has.
+No other transaction relies on it: whoever sees the row also sees the jobs it stands for.';
+comment on column pgbaton.joint_turn.position is 'As turn.position.';
+comment on column pgbaton.joint_turn.queue_id is 'Its queue.';
+comment on column pgbaton.joint_turn.priority is 'The priority of its lanes.';
+comment on column pgbaton.joint_turn.tenant is 'Its tenant.';
+comment on column pgbaton.joint_turn.lane_ids is 'Its lanes. Unless the tenant has limits, the first is served next.';
+comment on column pgbaton.joint_turn.ring_ids is 'The ring of each lane. It tells which workers take the lane.';
+
+-- Claims: the other joint turns of the tenant that is being served.
+create index joint_turn_tenant_idx on pgbaton.joint_turn (tenant, queue_id, position);
+
 create table pgbaton.deferred_turn (
     due_at timestamptz not null,
     queue_id integer not null,
@@ -129,7 +151,7 @@ create type pgbaton.taken_turn as (
 );
 comment on type pgbaton.taken_turn is
 'Internal: a turn that a claim served. is_locked: by this claim. is_spent: the lane has no more jobs that may start.
-usage: from _tenant_capacity.';
+usage: from _tenant_capacity. Without ring_id it is a joint turn, and lane_id is its first lane.';
 
 -- The predicates end in "is true", so that no index on lane_id can compete with these two.
 -- Retention and samples read the history of all tenants of a queue as if it were one lane.

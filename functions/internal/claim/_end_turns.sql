@@ -1,17 +1,32 @@
--- Moves the turns that a claim served in one ring to its end, or retires them. Call it after the jobs are leased.
+-- Moves the turns that a claim served behind all others, or retires them. Call it after the jobs are leased.
 create or replace function pgbaton._end_turns(turns pgbaton.taken_turn[])
 returns void
 language plpgsql volatile
 as $$
 declare
-    v_ring_id constant integer := turns[1].ring_id;
     v_turn pgbaton.taken_turn;
+    v_ended pgbaton.taken_turn[] := '{}';
     v_spent integer[] := '{}';
+    v_ring_ids integer[] := '{}';  -- the rings whose watermarks are raised
     v_next_at timestamptz;
+    v_joint record;
 begin
     foreach v_turn in array turns loop
-        if v_turn.is_spent and v_turn.is_locked then
-            v_spent := v_spent || v_turn.lane_id;
+        if v_turn.ring_id is null and v_turn.is_spent then
+            select
+                v_ended || array_agg(row(l.ring_id, l.id, v_turn.jobs, true, true, null)::pgbaton.taken_turn),
+                v_spent || array_agg(l.id)
+            into v_ended, v_spent
+            from pgbaton._retire_joint_turns(v_turn.lane_id) as l
+            where l.id not in (select t.lane_id from unnest(turns) as t where t.is_locked and t.ring_id is not null);
+        elsif v_turn.is_locked then
+            v_ended := v_ended || v_turn;
+            if v_turn.is_spent then
+                v_spent := v_spent || v_turn.lane_id;
+            end if;
+        end if;
+        if random() * 32 < 1 and v_turn.ring_id is not null then  -- once in about 32 turns
+            v_ring_ids := array_remove(v_ring_ids, v_turn.ring_id) || v_turn.ring_id;
         end if;
     end loop;
     if v_spent <> '{}' then
@@ -21,11 +36,12 @@ begin
             perform pgbaton._wake_lanes(v_spent, v_next_at);
         end if;
     end if;
-    if cardinality(v_spent) < cardinality(turns) then
+    if cardinality(v_spent) < cardinality(v_ended) then
         with ended as materialized (
-            -- A lane that got less than the others goes before them next time.
-            select u.lane_id from unnest(turns) with ordinality as u
-            where u.is_locked and u.lane_id <> all (v_spent)
+            -- A tenant that got less than the others goes before them next time.
+            select nextval('pgbaton.position_seq') as position, u.ring_id, u.lane_id
+            from unnest(v_ended) with ordinality as u
+            where u.lane_id <> all (v_spent)
             order by u.jobs, u.ordinality
         ), deleted as (
             delete from pgbaton.turn as t
@@ -34,17 +50,25 @@ begin
                 cross join lateral (
                     select n.ctid from pgbaton.turn as n
                     where n.lane_id = e.lane_id
-                        and n.position >= (select s.start from pgbaton._ring_start(v_ring_id) as s)
+                        and n.position >= (select s.start from pgbaton._ring_start(e.ring_id) as s)
                     order by n.lane_id, n.position
                     for update skip locked
                 ) as o
+                where e.ring_id is not null
             ))
+        ), inserted as (
+            insert into pgbaton.turn (position, ring_id, lane_id)
+            select e.position, e.ring_id, e.lane_id from ended as e where e.ring_id is not null
         )
-        insert into pgbaton.turn (position, ring_id, lane_id)
-        select nextval('pgbaton.position_seq'), v_ring_id, e.lane_id from ended as e;
+        select array_agg(e.lane_id) as lane_ids, array_agg(e.position) as positions into v_joint
+        from ended as e where e.ring_id is null;
+        if v_joint.lane_ids is not null then
+            perform pgbaton._move_joint_turn(u.lane_id, u.position)
+            from unnest(v_joint.lane_ids, v_joint.positions) as u (lane_id, position);
+        end if;
     end if;
-    if random() * 32 < cardinality(turns) then  -- once in about 32 turns
-        perform pgbaton._advance_ring(v_ring_id);
+    if v_ring_ids <> '{}' then
+        perform pgbaton._advance_ring(r.id) from unnest(v_ring_ids) as r (id);
     end if;
 end;
 $$;

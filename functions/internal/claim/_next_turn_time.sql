@@ -18,11 +18,14 @@ begin
         limit 1
     ), (
         -- The turns that no claim could defer yet.
-        select min(c.next_at) from unnest(v_lanes.lane_ids) as r (id)
-        cross join lateral (select distinct n.lane_id from pgbaton._ring_turns(r.id, _next_turn_time.tags) as n) as t
-        cross join lateral (select n.queue_id, n.tenant from pgbaton.lane as n where n.id = t.lane_id offset 0) as l
-        cross join lateral pgbaton._tenant_capacity(l.queue_id, l.tenant, at) as c
-        where r.id < 0
+        select min(c.next_at) from (
+            select distinct g.queue_id, l.tenant from pgbaton._ring_groups(v_lanes.lane_ids) as g
+            cross join lateral pgbaton._next_turns(
+                g.queue_id, g.priority, g.ring_ids, g.ring_ids, tags, '{}', 0, null
+            ) as t
+            cross join lateral (select n.tenant from pgbaton.lane as n where n.id = t.lane_id offset 0) as l
+        ) as t
+        cross join lateral pgbaton._tenant_capacity(t.queue_id, t.tenant, at) as c
     ));
 end;
 $$;

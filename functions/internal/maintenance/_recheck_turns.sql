@@ -5,10 +5,17 @@ returns void
 language plpgsql volatile
 as $$
 declare
-    v_now constant timestamptz := pgbaton._now();
     v_event_watermark constant bigint := pgbaton._event_watermark();
     v_lane_ids integer[];
 begin
+    perform pgbaton._split_joint_turns(r.id, j.priority, array_agg(j.position), '{}')
+    from pgbaton._marked_rings() as r
+    cross join lateral pgbaton._joint_turns_between(
+        r.id, coalesce((select w.value from pgbaton._newest_proven_watermark('turn', r.id, proven) as w), 0),
+        (select s.start from pgbaton._ring_start(r.id) as s), null
+    ) as j
+    where r.id > 0
+    group by r.id, j.priority;
     with hidden as materialized (
         select t.* from pgbaton._marked_rings() as r
         cross join lateral (
@@ -32,9 +39,7 @@ begin
         select h.lane_id from hidden as h
         union
         select r.lane_id from pgbaton.rewind as r
-        cross join lateral (select n.queue_id from pgbaton.lane as n where n.id = r.lane_id offset 0) as l
         where r.id >= v_event_watermark and (r.lane_id < 0) is true
-            and not exists (select from pgbaton._deferred_until(l.queue_id, r.lane_id, v_now))
     )
     into v_lane_ids;
     perform pgbaton._reopen_lanes(v_lane_ids);

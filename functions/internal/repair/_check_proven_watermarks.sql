@@ -27,6 +27,7 @@ begin
         select from pgbaton._marked_rings() as r
         cross join lateral pgbaton._newest_proven_watermark('turn', r.id, v_proven) as w
         where exists (select from pgbaton.turn as t where t.ring_id = r.id and t.position < w.value offset 0)
+            or r.id > 0 and exists (select from pgbaton._joint_turns_between(r.id, 0, w.value, 1))
         union all
         select from pgbaton.lane as l
         cross join lateral pgbaton._newest_proven_watermark('lane', l.id, v_proven) as w

@@ -13,6 +13,7 @@ declare
     v_lost integer[];
     v_empty integer[];
 begin
+    perform pgbaton._split_idle_joint_turns(max_rows / 10 + 1);
     v_lost := array(
         select l.id from pgbaton.lane as l
         where l.id = any (v_page) and pgbaton._lacks_turn(l, v_event_floor, pgbaton._now())

@@ -23,13 +23,12 @@ begin
     -- An older snapshot still sees the lanes. This update makes its next call on the queue raise 40001.
     update pgbaton.queue as q set is_paused = q.is_paused
     where q.id = any (array(select l.queue_id from pgbaton.lane as l where l.id = any (v_ids)));
-    delete from pgbaton.watermark as w where w.kind in ('lane', 'turn') and w.lane_id = any (v_ids);
+    delete from pgbaton.watermark as w
+    where w.kind in ('lane', 'turn') and w.lane_id = any (v_ids) and (w.kind = 'lane' or w.lane_id < 0);
     delete from pgbaton.rewind as r where r.lane_id = any (v_ids);
     for v_lane in delete from pgbaton.lane as l where l.id = any (v_ids) returning l.* loop
-        continue when v_lane.tenant = '';
-        delete from pgbaton.tenant_usage as u
-        where u.queue_id = v_lane.queue_id and u.tenant = v_lane.tenant
-            and not exists (select from pgbaton._tenant_lanes(v_lane.queue_id, v_lane.tenant));
+        continue when v_lane.tenant = '' or exists (select from pgbaton._tenant_lanes(v_lane.queue_id, v_lane.tenant));
+        delete from pgbaton.tenant_usage as u where u.queue_id = v_lane.queue_id and u.tenant = v_lane.tenant;
     end loop;
     if cardinality(v_ids) = v_max_rows then
         -- The next call continues, instead of the next hour.

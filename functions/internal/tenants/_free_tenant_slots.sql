@@ -1,14 +1,36 @@
--- Gives turns to the tenants of these lanes that have max_running, once some of their jobs have stopped running.
+-- Gives turns to the tenants of these lanes that have max_running, once some of their jobs have stopped running. That
+-- includes their empty lanes: until this transaction commits, a claim may retire one that has just got a job.
 create or replace function pgbaton._free_tenant_slots(lane_ids integer[])
 returns void
 language plpgsql volatile
 as $$
+declare
+    v_lanes record;
+    v_single_ids integer[];
 begin
-    perform pgbaton._reopen_lanes(array(
-        select distinct t.id from pgbaton.lane as l
-        cross join lateral pgbaton._tenant_limit(l.queue_id, l.tenant) as m
-        cross join lateral pgbaton._tenant_lanes(l.queue_id, l.tenant) as t (id)
-        where l.id = any (lane_ids) and l.ring_id is not null and m.max_running is not null
-    ));
+    for v_lanes in
+        select t.queue_id, t.tenant, o.*
+        from (
+            select distinct l.queue_id, l.tenant from pgbaton.lane as l
+            where l.id = any (lane_ids) and l.ring_id is not null
+        ) as t
+        cross join lateral pgbaton._tenant_limit(t.queue_id, t.tenant) as m
+        cross join lateral (
+            select l.priority, array_agg(l.id) as ids, array_agg(l.ring_id) as ring_ids from pgbaton.lane as l
+            where l.queue_id = t.queue_id and l.tenant = t.tenant and m.max_running is not null
+            group by l.priority
+        ) as o
+    loop
+        if cardinality(v_lanes.ids) > 1 and pgbaton._is_read_committed() then
+            perform pgbaton._join_turns(
+                v_lanes.queue_id, v_lanes.priority, v_lanes.tenant, v_lanes.ids, v_lanes.ring_ids, '{}'
+            );
+        else
+            v_single_ids := v_single_ids || v_lanes.ids;
+        end if;
+    end loop;
+    if v_single_ids is not null then
+        perform pgbaton._reopen_lanes(v_single_ids);
+    end if;
 end;
 $$;

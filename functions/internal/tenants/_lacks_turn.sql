@@ -11,6 +11,12 @@ begin
             select from pgbaton.turn as t where t.lane_id = lane.id order by t.lane_id desc, t.position desc
             limit 1 offset 0
         ) then false
+        when exists (
+            select from pgbaton.joint_turn as j
+            where j.tenant = lane.tenant and j.queue_id = lane.queue_id and lane.id = any (j.lane_ids)
+            order by j.tenant desc, j.queue_id desc, j.position desc
+            limit 1 offset 0
+        ) then false
         when (pgbaton._tenant_capacity(lane.queue_id, lane.tenant, at)).jobs = 0 then false
         else not exists (
             select from pgbaton._deferred_until(lane.queue_id, lane.id, '-infinity') as d where d.due_at <= at

@@ -7,17 +7,22 @@ declare
     v_token constant bigint := spans[1].lease_token;
     v_turn record;
     v_usage pgbaton.tenant_usage;
+    v_lane_id integer;
 begin
     for v_turn in
-        select t.usage, t.lane_id, s.jobs from unnest(turns) as t
+        select t.usage, array_agg(t.lane_id order by t.ordinality) as lane_ids, sum(s.jobs) as jobs
+        from unnest(turns) with ordinality as t
         inner join (
             select n.lane_id, sum(n.hi - n.lo + 1) as jobs from unnest(spans) as n group by n.lane_id
         ) as s on s.lane_id = t.lane_id
         where (t.usage).version is not null
+        group by t.usage
     loop
         v_usage := v_turn.usage;
         v_usage.lease_tokens := array_remove(v_usage.lease_tokens, v_token) || v_token;
-        v_usage.lane_ids := array_remove(v_usage.lane_ids, v_turn.lane_id) || v_turn.lane_id;
+        foreach v_lane_id in array v_turn.lane_ids loop
+            v_usage.lane_ids := array_remove(v_usage.lane_ids, v_lane_id) || v_lane_id;
+        end loop;
         perform pgbaton._save_tenant_usage(v_usage);
         insert into pgbaton.tenant_start (started_at, expires_at, total, lease_token, jobs, queue_id, tenant)
         select

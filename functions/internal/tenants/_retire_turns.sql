@@ -25,16 +25,23 @@ begin
         );
     end if;
     -- One snapshot for jobs and turns: a private turn may commit at any time.
-    with idle as materialized (
-        select l.id, l.queue_id, l.ring_id, h.head, c.next_at from pgbaton.lane as l
+    with lanes as materialized (
+        select l.id, l.queue_id, l.ring_id, l.tenant, h.head from pgbaton.lane as l
         cross join lateral pgbaton._tenant_lane_head(l.id, v_event_floor) as h
-        left join lateral (
-            select n.* from pgbaton._tenant_capacity(l.queue_id, l.tenant, v_now) as n
-            where h.head is not null and l.queue_id = any (v_queue_ids)
-            offset 0
-        ) as c on true
         where l.id = any (v_locked)
-            and (h.head is null or c.jobs = 0 and (c.next_at is not null or (c.usage).early_tokens = '{}'))
+    ), idle as materialized (
+        select l.id, l.queue_id, l.ring_id, l.head, null::timestamptz as next_at from lanes as l where l.head is null
+        union all
+        select u.id, t.queue_id, u.ring_id, t.head, c.next_at
+        from (
+            select l.queue_id, l.tenant, min(l.head) as head, array_agg(l.id) as ids, array_agg(l.ring_id) as ring_ids
+            from lanes as l
+            where l.head is not null and l.queue_id = any (v_queue_ids)
+            group by l.queue_id, l.tenant
+        ) as t
+        cross join lateral pgbaton._tenant_capacity(t.queue_id, t.tenant, v_now) as c
+        cross join lateral unnest(t.ids, t.ring_ids) as u (id, ring_id)
+        where c.jobs = 0 and (c.next_at is not null or (c.usage).early_tokens = '{}')
     ), deleted as (
         delete from pgbaton.turn as t
         where t.ctid = any (array(

@@ -1,4 +1,4 @@
--- Where the scan of a ring's turns starts. Must stay inlinable.
+-- Where the scan of a ring's turns starts, or for the id of a queue, that of its joint turns. Must stay inlinable.
 create or replace function pgbaton._ring_start(ring_id integer)
 returns table (start bigint)
 language sql stable

@@ -149,6 +149,7 @@ RULES: dict[str, LiteralString] = {
                 )
         ) and l.id not in (
             select lane_id from pgbaton.turn union all select lane_id from pgbaton.deferred_turn
+            union all select unnest(lane_ids) from pgbaton.joint_turn
         ) and not exists (
             select from pgbaton._running_tenants(l.queue_id) as r,
                 pgbaton._tenant_limit(l.queue_id, l.tenant) as m

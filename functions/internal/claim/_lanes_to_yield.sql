@@ -1,0 +1,54 @@
+-- The lanes and rings of a claim that must let the next job of another lane go first: they come after it, and share
+-- with it a limit that batch_size jobs could use up. Null if there are none.
+-- is_queue_limit: the queue's own limits are among those, so that its other tenants come after that job too.
+-- place: that job's, from _next_in_line. job_types, types_by_queue and tags: the filter of the claim. waiting: the idle
+-- workers with other filters. Under a tenant's limit, the lane that has waited longest for a start comes first.
+create or replace function pgbaton._lanes_to_yield(
+    lane pgbaton.lane, place bigint, job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
+    waiting pgbaton.sleeper[], out lane_ids integer[], out is_queue_limit boolean
+)
+language plpgsql volatile
+as $$
+declare
+    v_now constant timestamptz := pgbaton._now();
+    v_event_floor constant bigint := pgbaton._event_floor();
+    v_queue constant record := pgbaton._queues_with_capacity(
+        array[lane.queue_id], array[lane.queue_id], batch_size + 1
+    );
+    v_tenant record;
+    v_ahead_ids integer[];
+    v_own pgbaton.lanes;
+begin
+    if v_queue.open_ids = '{}' then
+        return;
+    end if;
+    is_queue_limit := exists (
+        select from unnest(v_queue.free) as p group by p.kind having sum(p.units - p.used) <= batch_size
+    );
+    if lane.ring_id is not null then
+        v_tenant := pgbaton._tenant_capacity(lane.queue_id, lane.tenant, v_now);
+        if v_tenant.jobs <= batch_size then
+            v_ahead_ids := (v_tenant.usage).lane_ids[:array_position((v_tenant.usage).lane_ids, lane.id) - 1];
+            select array_agg(l.id) into lane_ids from pgbaton.lane as l
+            where l.queue_id = lane.queue_id and l.tenant = lane.tenant and case
+                when l.priority > lane.priority or l.priority = lane.priority and l.id = any (v_ahead_ids) then false
+                when pgbaton._lane_matches(
+                    l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _lanes_to_yield.tags
+                ) then pgbaton._has_head(l.id, v_event_floor)
+            end;
+            -- A job that waits for another of its tenant is not next in its queue. Otherwise workers could yield to
+            -- each other.
+            if is_queue_limit then
+                is_queue_limit := not pgbaton._is_preceded(lane, v_ahead_ids, job_types, types_by_queue, tags, waiting);
+            end if;
+        end if;
+    end if;
+    if is_queue_limit then
+        v_own := pgbaton._lane_starts(array[lane.queue_id], null, job_types, tags, null, types_by_queue);
+        select lane_ids || array_agg(l.id) into lane_ids
+        from unnest(v_own.lane_ids, v_own.priorities) as l (id, priority)
+        cross join lateral pgbaton._next_in_line(l.id, _lanes_to_yield.tags, 1, v_event_floor, v_now) as n
+        where l.priority < lane.priority or l.priority = lane.priority and n.place > _lanes_to_yield.place;
+    end if;
+end;
+$$;

@@ -1,0 +1,182 @@
+-- Serves the tenants of a group of rings in the order of their first turns. Each gets one share of the batch from all
+-- its lanes in the group, and all its turns there end together. So more job types or tags give it no more jobs.
+-- open_ids: the rings among ring_ids that have turns. tenants: how many share the batch. The other arguments and the
+-- results are those of _pick_next_round; passed gains the rings if they have no more jobs.
+create or replace function pgbaton._pick_from_rings(
+    queue_id integer, priority integer, ring_ids integer[], open_ids integer[], is_plain boolean, tenants integer,
+    limited_ids integer[], batch_size integer, free pgbaton.permit[], worker_id text, tags text[],
+    inout passed integer[], out plain_last_ids bigint[], out mergeable_ids bigint[], out cut_spans pgbaton.span[],
+    out keyed_first_ids bigint[], out jobs bigint, out has_repeated_key boolean, out permits pgbaton.permit[],
+    out turns pgbaton.taken_turn[]
+)
+language plpgsql volatile
+as $$
+declare
+    v_now constant timestamptz := pgbaton._now();
+    v_event_floor constant bigint := pgbaton._event_floor();
+    v_has_holds constant boolean := pgbaton._has_holds();
+    v_is_limited constant boolean := coalesce(queue_id = any (limited_ids), false);
+    v_share bigint := (batch_size - 1) / tenants + 1;
+    -- Permits and cohorts are known to the next pick only once the jobs are leased.
+    v_serves_one constant boolean := free is not null or pgbaton._has_cohorts();
+    -- Turns that other claims have locked are served in a second scan, and stay where they are. So several workers can
+    -- serve one tenant.
+    v_locks boolean := true;
+    v_has_skipped boolean := false;
+    v_after bigint := 0;
+    v_page_size integer := 8;
+    v_rows integer;
+    v_turns cursor for
+        select t.*, l.* from (
+            select n.* from pgbaton._next_turns(
+                queue_id, priority, ring_ids, open_ids, tags, passed, v_after, v_page_size
+            ) as n
+            order by n.place
+            limit v_page_size
+        ) as t
+        left join lateral (
+            select
+                n.tenant,
+                v_has_holds and exists (select from pgbaton._paused_until(n.queue_id, n.tenant, v_now)) as is_paused,
+                t.ring_id is not null and not exists (
+                    select from pgbaton.lane as o
+                    where o.queue_id = n.queue_id and o.tenant = n.tenant and o.priority = n.priority and o.id <> n.id
+                    offset 0
+                ) as is_only_lane
+            from pgbaton.lane as n
+            where n.id = t.lane_id and case
+                when not v_locks then true
+                when t.ring_id is null then exists (
+                    select from pgbaton.joint_turn as j
+                    where j.queue_id = _pick_from_rings.queue_id and j.priority = _pick_from_rings.priority
+                        and j.position = t.place
+                    for update skip locked
+                )
+                else exists (
+                    select from pgbaton.turn as o where o.lane_id = t.lane_id and o.position = t.place
+                    for update skip locked
+                )
+            end
+            offset 0
+        ) as l on true;
+    v_first bigint;  -- the position of the first turn that was served
+    v_served text[] := '{}';
+    v_is_admitted boolean;  -- by the limits of the queue
+    v_is_busy boolean;  -- another claim is starting the jobs of this limited tenant
+    v_tenant record;
+    v_capacity bigint;
+    v_usage pgbaton.tenant_usage;
+    v_wanted integer;
+    v_own record;
+    v_lane_ids integer[];
+    v_picked record;
+    v_is_held boolean;
+    v_has_more boolean := false;
+begin
+    jobs := 0;
+    <<scan>>
+    loop
+        v_rows := 0;
+        for v_turn in v_turns loop
+            v_rows := v_rows + 1;
+            v_after := v_turn.place;
+            v_has_skipped := v_has_skipped or v_turn.tenant is null;
+            continue when v_turn.tenant is null or v_turn.tenant = any (v_served);
+
+            -- 1. How many jobs the tenant may start.
+            v_capacity := case when v_turn.is_paused then 0 end;
+            v_usage := null;
+            v_is_busy := false;
+            if v_is_limited and not v_turn.is_paused then
+                if v_turn.is_only_lane and not pgbaton._has_head(v_turn.lane_id, v_event_floor) then
+                    v_capacity := 0;
+                else
+                    -- No tenant loses its turn because the queue is full. From here on, no limit can change.
+                    v_is_admitted := coalesce(v_is_admitted, (
+                        pgbaton._acquire_permits(queue_id, 1, 0, free, batch_size + 1, null)
+                    ).admitted > 0);
+                    exit scan when not v_is_admitted;
+                    if free is not null then  -- tenants share what the queue admits
+                        v_share := least(v_share, (
+                            select (sum(p.units - p.used) - 1) / tenants + 1 from unnest(free) as p
+                            where p.queue_id = _pick_from_rings.queue_id
+                            group by p.kind
+                            order by 1
+                            limit 1
+                        ));
+                    end if;
+                    v_is_busy := not pgbaton._try_lock_tenant(queue_id, v_turn.tenant);
+                    if not v_is_busy then
+                        v_tenant := pgbaton._tenant_capacity(queue_id, v_turn.tenant, pgbaton._now());
+                        v_capacity := v_tenant.jobs;
+                        v_usage := v_tenant.usage;
+                    end if;
+                end if;
+            end if;
+            v_served := v_served || v_turn.tenant;
+            v_first := coalesce(v_first, v_turn.place);
+            v_wanted := case when v_is_busy then 0 else least(v_share, batch_size - jobs, v_capacity) end;
+
+            -- 2. Pick them from its lanes.
+            if v_turn.is_only_lane then
+                v_lane_ids := array[v_turn.lane_id];
+            else
+                v_own := pgbaton._lanes_in_turn(
+                    queue_id, priority, v_turn.tenant, ring_ids, open_ids, tags, passed, v_usage.lane_ids
+                );
+                v_lane_ids := v_own.lane_ids;
+            end if;
+            v_picked := pgbaton._pick_for_tenant(
+                v_lane_ids, is_plain, limited_ids, v_wanted, free, worker_id, v_event_floor, v_serves_one
+            );
+            jobs := jobs + v_picked.jobs;
+            plain_last_ids := plain_last_ids || v_picked.plain_last_ids;
+            mergeable_ids := mergeable_ids || v_picked.mergeable_ids;
+            cut_spans := cut_spans || v_picked.cut_spans;
+            keyed_first_ids := keyed_first_ids || v_picked.keyed_first_ids;
+            has_repeated_key := has_repeated_key or v_picked.has_repeated_key;
+            permits := v_picked.permits;
+
+            -- 3. End its turn.
+            v_is_held := v_picked.jobs is not distinct from v_capacity;
+            if v_turn.is_only_lane then
+                turns := turns || row(
+                    v_turn.ring_id, v_turn.lane_id, v_picked.jobs, v_locks, v_is_held or v_picked.jobs < v_wanted,
+                    v_usage
+                )::pgbaton.taken_turn;
+            elsif v_lane_ids <> '{}' then
+                turns := turns || pgbaton._rotate_lanes(
+                    queue_id, priority, v_turn.tenant, v_lane_ids, v_own.ring_ids, v_own.own_ids, v_own.positions,
+                    v_picked.jobs, v_picked.lanes_read, v_picked.empty_ids, v_picked.short_ids, v_usage, v_is_held,
+                    v_locks
+                );
+            end if;
+            if v_picked.jobs = 0 or v_picked.jobs < v_wanted and v_picked.lanes_read = cardinality(v_lane_ids) then
+                passed := passed || v_lane_ids;
+            else
+                passed := passed || v_picked.short_ids;
+                v_has_more := true;
+            end if;
+            if jobs = batch_size or cardinality(v_served) > 999
+                or v_picked.jobs > 0 and (v_serves_one or permits is not null)
+            then
+                v_has_more := jobs > 0 or cardinality(passed) < 10000;  -- bounds the work of one claim
+                exit scan;
+            end if;
+        end loop;
+        if v_rows = v_page_size then
+            v_page_size := 4 * v_page_size;
+        else
+            exit when not (v_locks and v_has_skipped);
+            v_locks := false;
+            v_after := 0;
+        end if;
+    end loop;
+    if not v_has_more then
+        passed := passed || ring_ids;
+    end if;
+    if random() * 32 < cardinality(v_served) then  -- once in about 32 turns
+        perform pgbaton._advance_joint_turns(queue_id, v_first);
+    end if;
+end;
+$$;
