@@ -1,5 +1,6 @@
 """Each feature once. This file runs on every supported version of PySpark."""
 
+import logging
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
@@ -45,6 +46,29 @@ def test_process(spark, dsn, conn, queues):
     conn.execute("select pgbaton.update_queue('orders', max_attempts => 1)")
     done = queue.process(spark, dsn, "orders", lambda job: 4 // job.payload, tasks=1)
     assert (done.completed, done.failed, done.blocked) == (2, 1, 1)
+
+
+def test_a_handler_logs_where_the_python_worker_logs(spark, dsn, conn, queues):
+    def send(job):
+        print("printed")
+        try:
+            raise KeyError(job.id)
+        except KeyError:
+            logging.getLogger("mail").exception("logged")
+
+    setting = "spark.sql.pyspark.worker.logging.enabled"
+    conn.execute("select pgbaton.enqueue_job('mail')")
+    spark.conf.set(setting, "true")
+    try:
+        assert queue.process(spark, dsn, "mail", send, tasks=1).completed == 1
+        if VERSION < (4, 1):  # it has no table of logs
+            return
+        rows = spark.tvf.python_worker_logs().collect()
+    finally:
+        spark.conf.unset(setting)
+    found = {row.logger: row for row in rows}
+    assert (found["stdout"].msg, found["mail"].msg) == ("printed", "logged")
+    assert [frame.method for frame in found["mail"].exception.stacktrace] == ["send"]
 
 
 @pytest.mark.parametrize("how", ["all", "group", "tag"])

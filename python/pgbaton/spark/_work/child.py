@@ -30,30 +30,32 @@ from pgbaton._runtime.supervisor import Supervisor
 from pgbaton._runtime.system.memory import resident_memory
 from pgbaton._runtime.system.output import buffer_by_line, flush_files, flush_output
 from pgbaton._runtime.system.restart import finalize
-from pgbaton.spark._work.daemons import working_daemons
+from pgbaton.spark._work.logs import LogForwarder
 from pgbaton.spark._work.notices import Notice
+from pgbaton.spark._work.protocol import Assignment, Exit, Message
 from pgbaton.spark._work.shipping import Accumulators, forget_shared_variables
 from pgbaton.spark._work.spec import LIFESPAN_ADVICE, WorkerSpec
+from pgbaton.spark._work.threads import Threads
 from pgbaton.spark._work.timeouts import Timeouts
-from pgbaton.spark._work.worker_process import Assignment, Exit, Message
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
 
 SAMPLE_SECONDS = 0.1
-DAEMON_SECONDS = 2.0
-"""How long to wait for daemon threads before keeping the process for them, or warning of them."""
 FLUSH_ADVICE = "If they buffer work, flush it at the end of lifespan"
 log = logging.getLogger("pgbaton.spark")
 
 
-def main(descriptor: int) -> NoReturn:
-    os.set_inheritable(descriptor, False)
+def main(descriptor: int, log_descriptor: int) -> NoReturn:
+    """Runs a worker, and those of later tasks if the process is kept."""
+    for each in (descriptor, log_descriptor):
+        os.set_inheritable(each, False)
     buffer_by_line()
-    pipe = Connection(descriptor)
+    importlib.invalidate_caches()  # Spark may have added files since the fork server started
+    pipe, logs = Connection(descriptor), LogForwarder(Connection(log_descriptor, readable=False))
     runner = asyncio.Runner()  # one loop, since a module's clients may be bound to it
-    child = Child(pipe, runner, pipe.recv())
+    child = Child(pipe, logs, runner, pipe.recv())
     while child.run() and (assignment := _next_assignment(pipe)):
-        child = Child(pipe, runner, assignment, child.jobs)
+        child = Child(pipe, logs, runner, assignment, child.jobs)
     child.finish()
     flush_output()
     os._exit(0)
@@ -75,11 +77,17 @@ class Child:
     """Runs one Worker, and tells the task whether it has jobs and how it ended."""
 
     def __init__(
-        self, pipe: Connection, runner: asyncio.Runner, assignment: Assignment, jobs: int = 0
+        self,
+        pipe: Connection,
+        logs: LogForwarder,
+        runner: asyncio.Runner,
+        assignment: Assignment,
+        jobs: int = 0,
     ) -> None:
         self.jobs = jobs
         """How many this process has run."""
         self._pipe = pipe
+        self._logs = logs
         self._runner = runner
         self._assignment = assignment
         self._accumulators = Accumulators(assignment.accumulators)
@@ -92,20 +100,21 @@ class Child:
         self._timeouts = Timeouts(self._notices.append)
         self._server: threading.Thread | None = None
         self._is_kept = self._is_at_limit = False
-        self._shutdown_seconds = DAEMON_SECONDS
+        self._threads = Threads()
+        self._end_error: str | None = None
 
     def run(self) -> bool:
         """Returns whether the process stays for the next task, because its threads have work."""
         ended = self._run_worker()
         self._send_additions()
         self._send_notices()
-        self._send(self._failure or ended)
+        self._send(replace(self._failure or ended, end_error=self._end_error))
         if self._is_at_limit or not REGISTRY.is_empty:
             return False
-        if not (names := working_daemons(DAEMON_SECONDS)):
+        if not (names := self._threads.wait()):
             return False
         message = (
-            f"daemon threads outlive their worker: {_listed(names)}. They run on until Spark ends"
+            f"threads outlive their worker: {_listed(names)}. They run on until Spark ends"
             f" its Python worker: after an idle minute, or with the executor. {FLUSH_ADVICE}"
         )
         self._is_kept = True
@@ -122,9 +131,10 @@ class Child:
         # The job of a handler that still runs was released, so that handler must die at once.
         if may_wait := REGISTRY.is_empty:
             self._runner.close()
-            finalize(self._shutdown_seconds)
-        if names := working_daemons(DAEMON_SECONDS if may_wait else 0):
-            message = f"daemon threads ended with their process: {_listed(names)}. {FLUSH_ADVICE}"
+            self._threads.cancel_long_timers()
+            finalize(self._threads.shutdown_seconds)
+        if names := self._threads.wait() if may_wait else self._threads.names():
+            message = f"threads ended with their process: {_listed(names)}. {FLUSH_ADVICE}"
             log.warning("pgbaton: %s", message)
             self._send(Notice("warning", message))
         if may_wait:
@@ -132,11 +142,13 @@ class Child:
 
     def _run_worker(self) -> Exit:
         self._assignment.task.restore()
+        if self._assignment.task.logging is not None:
+            self._logs.configure(self._assignment.task.logging)
         try:
             spec, dsn = self._assignment.spec.load(), self._assignment.dsn.load()
         except BaseException as error:
             return _failure("the executors cannot load the handler", error, True)
-        self._shutdown_seconds = max(DAEMON_SECONDS, spec.shutdown_seconds)
+        self._threads.shutdown_seconds = max(self._threads.shutdown_seconds, spec.shutdown_seconds)
         try:
             return Exit(self._runner.run(self._work(spec, dsn)))
         except BaseException as error:
@@ -171,10 +183,9 @@ class Child:
         try:
             await stack.aclose()
         except asyncio.CancelledError:
-            message = "the end of lifespan was interrupted: pass a longer shutdown_timeout"
-            self._failure = Exit(error=message, is_fatal=True)
+            self._end_error = "the end of lifespan was interrupted: pass a longer shutdown_timeout"
         except BaseException as error:
-            self._failure = _failure("lifespan failed at its end", error, True)
+            self._end_error = _failure("lifespan failed at its end", error).error
         else:
             self._send("closed")
 
@@ -189,7 +200,7 @@ class Child:
             self._failure = _failure("lifespan failed", error)
             raise
         message = f"lifespan returned {type(made).__name__} instead of yielding: {LIFESPAN_ADVICE}"
-        self._failure = Exit(error=message, is_fatal=True)
+        self._failure = Exit(error=message, is_wrong_setup=True)
         raise TypeError(message)
 
     def _accumulating(self, _: object) -> Iterator[None]:
@@ -257,11 +268,11 @@ async def _outcome(work: Awaitable[Any]) -> tuple[Any, BaseException | None]:
         return None, error
 
 
-def _failure(what: str, error: BaseException, is_fatal: bool = False) -> Exit:
+def _failure(what: str, error: BaseException, is_wrong_setup: bool = False) -> Exit:
     text = f"{what}: {message_of(error, with_place=False)}"
     if not (is_raised_by_us(error) or isinstance(error, psycopg.OperationalError)):
         text += "\n" + cleaned("".join(report_of(error)).rstrip())
-    return Exit(error=text, is_fatal=is_fatal)
+    return Exit(error=text, is_wrong_setup=is_wrong_setup)
 
 
 def _listed(names: list[str]) -> str:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack
-from dataclasses import dataclass
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field
 from typing import Any
 
 import psycopg
@@ -17,16 +17,19 @@ from pgbaton._util.text import printable_lines
 from pgbaton.spark._errors import advice_for
 from pgbaton.spark._remaining import UNFINISHED, count
 from pgbaton.spark._work.database import Database
+from pgbaton.spark._work.demand import Demand
 from pgbaton.spark._work.monitor import Monitor, State
 from pgbaton.spark._work.plan import LEAD, Plan, Report, pause_after
+from pgbaton.spark._work.starts import Starts
 from pgbaton.spark._work.task_pool import TaskPool
 
 CHECK_SECONDS = 0.1
 CANCEL_SECONDS = 2.0
 """Spark logs a cancelled task as lost, so tasks first get this long to end by themselves."""
-RETRY_SECONDS = 10.0
-"""After a worker could not start, a single task is enough for this long."""
-MOST_FAILED_STARTS = 4
+OUTAGE = (
+    "a worker could not start. The call tries again with growing pauses, until its timeout or"
+    " until no worker could start for an hour"
+)
 
 
 @dataclass
@@ -40,12 +43,13 @@ class Dispatcher:
     stream: Any
     completed: int = 0
     """As the tasks report it."""
-    _failed_starts: int = 0
-    _retry_at: float = 0.0
+    _starts: Starts = field(default_factory=Starts)
     _lead_seconds: float = 0.0
-    _has_worked: bool = False
-    _error: str | None = None
     _fatal_error: str | None = None
+    _end_error: str | None = None
+
+    def __post_init__(self) -> None:
+        self._demands = {database: Demand(self.plan.capacities) for database in self.databases}
 
     def drain(self) -> State:
         """Runs tasks until nothing is left or the deadline has passed; returns the final state."""
@@ -55,6 +59,11 @@ class Dispatcher:
             if not has_work or time.monotonic() >= self.deadline:
                 return state
             self._run()
+
+    def check_ends(self) -> None:
+        """Raises the first failure at the end of a lifespan."""
+        if self._end_error is not None:
+            raise _exception(self._end_error)
 
     def _is_streaming(self) -> bool:
         """Whether the stream may still add jobs. Raises its error if it has failed."""
@@ -72,15 +81,16 @@ class Dispatcher:
                 for database in self.databases:
                     stack.enter_context(database.registered(self.deadline))
                 stack.callback(self.pool.placeholder.close)
-                self.pool.start(is_early=True)  # so that a wrong set-up shows at once
+                if not self._starts.has_worked:  # so that a wrong set-up shows at once
+                    self.pool.start(is_early=True)
                 self._dispatch()
             self._await_tasks()
         finally:
             for number in self.pool.active:
                 self.pool.cancel(number)
             self._unregister(*self.pool.active)
-        if error := self._fatal_error or (None if self._has_worked else self._error):
-            raise PythonException(printable_lines(error + advice_for(error)))
+        if error := self._fatal_error or (None if self._starts.has_worked else self._starts.error):
+            raise _exception(error)
 
     def _dispatch(self) -> None:
         while not self._fatal_error and time.monotonic() < self.deadline:
@@ -88,35 +98,52 @@ class Dispatcher:
                 raise RuntimeError("the Spark session was stopped before the queues were drained")
             self.pool.placeholder.check()
             is_streaming = self._is_streaming()  # first, so that its last jobs are counted
-            started = time.monotonic()
+            started, could_start = time.monotonic(), self._has_room()
             demands = [self._demand(database) for database in self.databases]
             if not is_streaming and all(demand is None for demand in demands):
                 return
             pause = pause_after(time.monotonic() - started, CHECK_SECONDS)
-            wanted = min(sum(demand or 0 for demand in demands), self._allowed_tasks())
-            while len(self.pool.active) < wanted:
-                self.pool.start(is_early=not self.pool.active)
+            self._start_tasks(max(demand or 0 for demand in demands))  # each serves all databases
+            if could_start and not self.pool.active:
+                self._starts.note_rest()
             if not self.pool.active:
                 self.pool.placeholder.hold()
+            self.monitor.start_error = self._starts.recent_error(time.monotonic())
             self.monitor.watch(is_idle=not self.pool.active)
-            self._collect(min(pause, self.deadline - time.monotonic()))
+            if self._collect(min(pause, self.deadline - time.monotonic())):
+                self._look_for_limits()
 
-    def _allowed_tasks(self) -> int:
-        return 1 if time.monotonic() < self._retry_at else self.most_tasks
+    def _start_tasks(self, wanted: int) -> None:
+        while len(self.pool.active) < wanted and self._has_room():
+            self.pool.start(is_early=not self.pool.active)
+            self._starts.note_start(time.monotonic())
+
+    def _has_room(self) -> bool:
+        return len(self.pool.active) < self.most_tasks and self._starts.allows(time.monotonic())
 
     def _demand(self, database: Database) -> int | None:
-        """How many tasks could have a job, if more are of use; None if the database is drained."""
+        """How many tasks its jobs need, if more are of use; None if the database is drained."""
+        demand = self._demands[database]
         try:
-            if len(self.pool.active) < self._allowed_tasks() and self._is_due(database):
+            if self._has_room() and self._is_due(database):
                 rows = database.progress()
-                jobs = max(1, count(rows, "ready", "running"))
+                tasks = demand.tasks(rows, len(self.pool.active), time.monotonic())
             else:
-                rows, jobs = database.progress(quick=True), 0
+                rows, tasks = database.progress(quick=True), 0
+                demand.note_none()
         except psycopg.Error as error:
             if not is_transient(error):
                 raise
             return 0  # the heartbeat logs an outage
-        return jobs if count(rows, *UNFINISHED) else None
+        return tasks if count(rows, *UNFINISHED) else None
+
+    def _look_for_limits(self) -> None:
+        """After a task has ended, which it does beside ready jobs if it may not claim them."""
+        for database, demand in self._demands.items():
+            with suppress(psycopg.Error):  # the next look at the demand meets the same error
+                if not demand.is_limited and database.due_in():
+                    has_ready = count(database.progress(), "ready") > 0
+                    demand.is_limited = has_ready and database.due_in() > 0
 
     def _is_due(self, database: Database) -> bool:
         """One task starts ahead, so that a retry need not wait for its worker to start."""
@@ -143,23 +170,31 @@ class Dispatcher:
         return True
 
     def _note(self, report: Report) -> None:
-        """Workers that cannot start fail the call only if no other task does the work."""
         self.completed += report.completed
-        self._fatal_error = self._fatal_error or report.fatal_error
         self._lead_seconds = LEAD * report.start_seconds or self._lead_seconds
         self.monitor.note(report.notices, report.crashes)
+        if report.end_error is not None:
+            self._end_error = self._end_error or report.end_error
+            self.monitor.warn(report.end_error)
         if report.has_worked or report.crashes:
-            self._has_worked, self._failed_starts = True, 0
+            self._starts.note_work()
         if report.error is not None:
-            self.monitor.warn(report.error)
-            self._error, self._retry_at = report.error, time.monotonic() + RETRY_SECONDS
-            self._failed_starts += 1
-            # The last try must have been alone, since tasks compete for connections.
-            if self.pool.active:
-                self._failed_starts = min(self._failed_starts, MOST_FAILED_STARTS - 2)
-            elif self._failed_starts >= MOST_FAILED_STARTS:
-                self._fatal_error = self._fatal_error or report.error
+            self._note_failed_start(report.error, report.is_wrong_setup)
+
+    def _note_failed_start(self, error: str, is_wrong_setup: bool) -> None:
+        is_alone = not self.pool.active
+        if self._starts.note_failure(error, time.monotonic(), is_alone, is_wrong_setup):
+            cause = "no worker could start for an hour: " if self._starts.has_worked else ""
+            self._fatal_error = cause + error
+            return
+        self.monitor.warn(error)
+        if self._starts.has_worked:
+            self.monitor.warn(OUTAGE)
 
     def _unregister(self, *tasks: int) -> None:
         for database in self.databases:
             database.unregister(*map(self.plan.task_id, tasks))
+
+
+def _exception(error: str) -> PythonException:
+    return PythonException(printable_lines(error + advice_for(error)))

@@ -45,6 +45,8 @@ class State:
 class Monitor:
     def __init__(self, plan: Plan, databases: Sequence[Database]) -> None:
         self.failures = Failures(databases)
+        self.start_error: str | None = None
+        """Why ready jobs wait, while workers cannot start."""
         self._plan = plan
         self._databases = databases
         self._next_watch = 0.0
@@ -61,7 +63,7 @@ class Monitor:
             state.rows += rows
             state.blocked_by += blocked_by(rows, statuses)
             state.waiting_for += waiting_for(
-                self._plan, rows, statuses, has_crashed, database.horizon
+                self._plan, rows, statuses, has_crashed, database.horizon, self.start_error
             )
         return state
 

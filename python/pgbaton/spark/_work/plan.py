@@ -8,6 +8,7 @@ from datetime import timedelta
 
 from pgbaton._client.protocol import Subscription
 from pgbaton.client import Client
+from pgbaton.spark._work.demand import Capacities
 from pgbaton.spark._work.notices import Notice
 from pgbaton.spark._work.shipping import Pickled
 
@@ -16,6 +17,7 @@ LONGEST_PAUSE = 5.0
 LEAD = 2
 """A task starts this many of a worker's start times before a job is due."""
 LOOK_AHEAD = timedelta(minutes=2)
+PARTITION_BLOCK = 10_000
 
 
 @dataclass(frozen=True)
@@ -35,10 +37,22 @@ class Plan:
     """With max_wait: the subscriptions by which the server holds jobs back for a list."""
     is_early: bool = False
     """Whether the task starts a worker even if no job is due."""
+    capacities: Capacities = field(default_factory=dict)
+    attempt: int = 0
+    """How often Spark has run the task before."""
 
     def task_id(self, number: int) -> str:
         """A task registers under this name before it starts a worker."""
         return f"{self.driver_id}-t{number}"
+
+    def partition_id(self, number: int, worker: int) -> int:
+        """What TaskContext tells a worker of a task. No two workers of a call have the same.
+
+        Usually it is the task's number. Later workers of a task, those of further databases and
+        those of a repeated task run other jobs too, so they must not overwrite its output either.
+        """
+        block, offset = divmod(number, PARTITION_BLOCK)
+        return _pair(_pair(block, self.attempt), worker) * PARTITION_BLOCK + offset
 
     def worker_ids(self, worker_id: str) -> list[str]:
         """The names under which a worker claims."""
@@ -61,10 +75,15 @@ class Report:
 
     completed: int = 0
     has_worked: bool = False
-    """Whether a worker ran and ended without an error."""
+    """Whether a worker ran jobs, or ran until it was no longer needed."""
+    workers: int = 0
+    """How many it started."""
     error: str | None = None
     """Why a worker could not run; another one may."""
-    fatal_error: str | None = None
+    is_wrong_setup: bool = False
+    """Whether that error needs no second try, unless other workers have shown that they run."""
+    end_error: str | None = None
+    """The first failure at the end of lifespan."""
     crashes: list[str] = field(default_factory=list)
     notices: list[Notice] = field(default_factory=list)
     start_seconds: float = 0.0
@@ -79,3 +98,8 @@ class Report:
 def pause_after(seconds: float, least: float) -> float:
     """The more a check costs, the rarer it is."""
     return max(least, min(seconds * PAUSE_PER_SECOND_OF_CHECK, LONGEST_PAUSE), seconds)
+
+
+def _pair(first: int, second: int) -> int:
+    """Cantor's pairing function: a different number for each pair, and 0 for two zeros."""
+    return (first + second) * (first + second + 1) // 2 + first

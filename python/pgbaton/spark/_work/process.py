@@ -164,7 +164,8 @@ def process(
         ValueError: an argument is out of range.
         TypeError: an option is unknown, or the handler cannot be run.
         PicklingError: the handler uses an object that cannot be sent to the executors.
-        PythonException: no worker can start, or lifespan fails at its end.
+        PythonException: no worker can start at first, or later for an hour; or, when the work is
+            done, because lifespan failed at its end.
         UnknownQueue: there is no such queue.
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
@@ -201,6 +202,7 @@ def process(
         with progress(spark, f"processing {', '.join(map(repr, names))}", monitor.line):
             state = dispatcher.drain()
         monitor.conclude(state)
+    dispatcher.check_ends()
     rows = state.rows
     return Processed(
         # Retention may have deleted jobs, and a crashed worker cannot tell its count.
@@ -228,6 +230,7 @@ def _plan(spark: SparkSession, spec: WorkerSpec, driver_id: str) -> Plan:
         separate_queues=tuple(spec.worker_options.get("queue_capacity") or ()),
         stop_seconds=spec.shutdown_seconds + 15,
         lists=tuple(spec.list_subscriptions()),
+        capacities=spec.capacities(),
     )
 
 

@@ -10,7 +10,7 @@ from pgbaton.models import JobProgress, JobStatus
 from pgbaton.spark._errors import shortened
 from pgbaton.spark._remaining import UNFINISHED, excerpt
 from pgbaton.spark._work.plan import Plan
-from pgbaton.spark._work.worker_process import CRASH
+from pgbaton.spark._work.protocol import CRASH
 
 SILENCE = timedelta(seconds=10)
 """A worker with jobs sends a heartbeat every second. This decides only the wording."""
@@ -19,6 +19,7 @@ SENTENCES = {
     "ready": "a free worker, or a free slot in Spark",
     "crashed": "a new worker to run job {job} again, after {error}",
     "restart": "a new worker, after a worker's process died",
+    "failed start": "a worker to start. The last start failed: {start_error}",
     "list": "a list to fill, for up to max_wait, and then for a free worker",
     "running": "running jobs, such as job {job}",
     "rate limit": "the rate limit, which allows the next start in {wait}",
@@ -51,6 +52,7 @@ def waiting_for(
     statuses: Mapping[int, JobStatus],
     has_crashed: bool,
     horizon: timedelta,
+    start_error: str | None,
 ) -> Iterator[Reason]:
     """One reason for each queue and kind, from the examples of the rows."""
     seen = set()
@@ -60,7 +62,7 @@ def waiting_for(
             continue
         kind = _kind(plan, job)
         if kind == "ready":
-            kind = _kind_of_ready(plan, job, has_crashed)
+            kind = "failed start" if start_error else _kind_of_ready(plan, job, has_crashed)
         if kind in SENTENCES and (row.queue, kind) not in seen:
             seen.add((row.queue, kind))
             what = SENTENCES[kind].format(
@@ -70,6 +72,7 @@ def waiting_for(
                 worker=shortened(job.worker_id),
                 wait=f"{(job.wait or timedelta()).total_seconds():,.0f} s",
                 error=excerpt(job.last_error or "an error"),
+                start_error=excerpt((start_error or "").partition("\n")[0]),
             )
             sentence = f"queue {shortened(row.queue)} waits for {what}"
             is_late = (job.wait or timedelta()) > horizon and row.status != "scheduled"

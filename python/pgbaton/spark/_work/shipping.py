@@ -27,6 +27,7 @@ from pgbaton.spark._work.classes import (
     reduce_constraints,
     repaired,
 )
+from pgbaton.spark._work.logs import LogSetup
 from pgbaton.tasks import Task, can_be_found, copy_of, find
 
 LARGE_BYTES = 2**20
@@ -140,16 +141,17 @@ def _reduce_task(task: Task[..., Any]) -> Any:
 
 @dataclass(frozen=True)
 class TaskState:
-    """What TaskContext and SparkFiles know in a Spark task."""
+    """What TaskContext, SparkFiles and logging know in a Spark task."""
 
     context: dict[str, Any]
     files: str
+    logging: LogSetup | None = None
 
     @classmethod
-    def capture(cls, number: int) -> TaskState:
-        """Each task is a Spark job of its own, so its number stands in for the partition."""
-        context = vars(TaskContext.get()) | {"_partitionId": number}
-        return cls(context, pyspark.SparkFiles.getRootDirectory())
+    def capture(cls, partition_id: int) -> TaskState:
+        """Each task is a Spark job of its own, in which Spark's partition id is always 0."""
+        context = vars(TaskContext.get()) | {"_partitionId": partition_id}
+        return cls(context, pyspark.SparkFiles.getRootDirectory(), LogSetup.capture())
 
     def restore(self) -> None:
         vars(TaskContext._getOrCreate()).update(self.context)

@@ -14,7 +14,9 @@ from pyspark.sql.types import DataType
 from pgbaton._client.protocol import NarrowedSubscription, Subscription
 from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.claiming.subscriptions import list_options
+from pgbaton._runtime.handlers.batch import jobs_per_slot
 from pgbaton._runtime.handlers.hooks import is_asynchronous
+from pgbaton.spark._work.demand import Capacities
 from pgbaton.spark._work.shipping import is_importable
 from pgbaton.spark._work.values import SparkWorker
 from pgbaton.tasks import Task, copy_of
@@ -68,6 +70,16 @@ class WorkerSpec:
                     subscription = NarrowedSubscription((queue, job_type))
                     subscription.options = options
                     yield subscription
+
+    def capacities(self) -> Capacities:
+        """Those of its worker, in jobs that could be claimed apart."""
+        worker = self.build("", "capacities")
+        own = worker._settings.queue_capacity
+        groups = {(queue,): capacity for queue, capacity in own.items()}
+        if shared := tuple(queue for queue in self.queues if queue not in own):
+            groups[shared] = worker._settings.capacity
+        [handler, *_] = worker._handlers.by_job_type(self.queues[0]).values()
+        return {queues: size * jobs_per_slot(handler, size) for queues, size in groups.items()}
 
     def check(self, worker_id: str) -> None:
         """Raises what every task, or every attempt, would raise."""

@@ -8,13 +8,14 @@ import secrets
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import timedelta
 from math import inf
 from multiprocessing.connection import wait
 from typing import TYPE_CHECKING
 
 import psycopg
+from pyspark import TaskContext
 
 from pgbaton._connection.transient import is_transient
 from pgbaton._util.text import sentence
@@ -22,8 +23,9 @@ from pgbaton.client import Client
 from pgbaton.spark._collector import spare_imports
 from pgbaton.spark._work.notices import Notice
 from pgbaton.spark._work.plan import LEAD, Plan, Report, pause_after
+from pgbaton.spark._work.protocol import Assignment, Exit
 from pgbaton.spark._work.shipping import Pickled, TaskState
-from pgbaton.spark._work.worker_process import Assignment, Exit, WorkerProcess
+from pgbaton.spark._work.worker_process import WorkerProcess
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -45,8 +47,11 @@ def run_task(
     """Works until there is nothing to run or the driver stops; yields its Report as JSON."""
     import pyarrow as pa
 
+    context = TaskContext.get()
+    plan = replace(plan, attempt=context.attemptNumber() if context else 0)
     for _ in batches:
-        report = Report()
+        # The report of a lost attempt is lost too, so that attempt is taken to have worked.
+        report = Report(has_worked=plan.attempt > 0)
         with ExitStack() as stack:
             supervisors = [
                 stack.enter_context(closing(Supervisor(plan, dsn, number, report))) for dsn in dsns
@@ -89,6 +94,7 @@ class Supervisor:
         """Does what is due, and returns whether it needs the task to go on."""
         if self.process is not None and (ended := self.process.poll()) is not None:
             self._report.start_seconds = self.process.start_seconds
+            self._report.has_worked |= self.process.has_run_jobs
             self.process = None
             self._note_exit(ended)
         try:
@@ -129,14 +135,15 @@ class Supervisor:
         silence = self._client.worker_last_seen(self._plan.driver_id)
         now = time.monotonic()
         self._next_check = now + pause_after(now - started if self.process else 0, CHECK_SECONDS)
-        if silence is None or silence >= DRIVER_TIMEOUT or self._report.fatal_error:
+        if silence is None or silence >= DRIVER_TIMEOUT:
             self._kill_at = now + self._plan.stop_seconds
             if self.process is not None:
                 self.process.send("stop")
         elif starts:
             self._worker_id = f"{self._plan.driver_id}-{secrets.token_hex(4)}"
             spec, dsn = self._plan.spec.for_child(), self._dsn.for_child()
-            task = TaskState.capture(self._number)
+            task = TaskState.capture(self._plan.partition_id(self._number, self._report.workers))
+            self._report.workers += 1
             assignment = Assignment(spec, dsn, task, self._worker_id, self._isolated_jobs)
             self.process = WorkerProcess(assignment, self._tell)
         elif self.process and self.process.idle_seconds > self.process.start_seconds:
@@ -153,12 +160,13 @@ class Supervisor:
     def _note_exit(self, ended: Exit) -> None:
         self._report.completed += ended.completed
         self._next_check = 0.0
+        if ended.end_error is not None and self._report.end_error is None:
+            self._report.end_error = ended.end_error
         if ended.crash is not None:
             log.warning("pgbaton: worker %s: %s", self._worker_id, ended.crash)
             self._crashes.append(Crash(self._worker_id, ended.crash, time.monotonic()))
-        elif ended.is_fatal:
-            self._report.fatal_error = ended.error
         elif ended.error is not None:
+            self._report.is_wrong_setup = ended.is_wrong_setup
             self._note_error(ended.error)
         else:
             self._isolated_jobs = 0

@@ -35,6 +35,7 @@ class TaskPool:
         self._context: Any = None if is_connect(spark) else spark.sparkContext
         self._plan = plan
         self._dsns = dsns
+        self._numbers = count()
         self._cancelled: set[str] = set()
         self._ended: SimpleQueue[tuple[int, Report | BaseException]] = SimpleQueue()
 
@@ -43,8 +44,8 @@ class TaskPool:
         return bool(self._context._jsc is None if self._context else self._spark.is_stopped)
 
     def start(self, is_early: bool = False) -> None:
-        """Submits a task with the lowest free number."""
-        number = next(n for n in count() if n not in self.active)
+        """Submits a task with the next number."""
+        number = next(self._numbers)
         plan = replace(self._plan, is_early=is_early)
         work = partial(run_task, plan, [Pickled.of(dsn) for dsn in self._dsns], number)
         frame = self._spark.range(0, 1, 1, 1).mapInArrow(work, "report string")

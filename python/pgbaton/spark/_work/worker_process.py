@@ -4,74 +4,31 @@ from __future__ import annotations
 
 import os
 import signal
-import subprocess
-import sys
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
-from importlib.machinery import PathFinder
 from math import inf
-from multiprocessing.connection import Connection, Pipe
-from pathlib import Path
-from typing import Any, Literal
+from multiprocessing.connection import Connection
 
 from pyspark import cloudpickle
 
+from pgbaton.spark._work.forks import ForkedProcess, fork, module_path
 from pgbaton.spark._work.notices import Notice
-from pgbaton.spark._work.shipping import Pickled, TaskState
+from pgbaton.spark._work.protocol import CRASH, Assignment, Exit, Message, Request
 
-PROGRAM = (
-    "import sys; sys.path[:] = sys.argv[2:]; del sys.argv[2:];"
-    " from pgbaton.spark._work.child import main; main(int(sys.argv.pop()))"
-)
-LEAST_IDLE_SECONDS = 1.0
+LEAST_IDLE_SECONDS = 2.0
+"""A start also costs a Spark job and what lifespan does, such as a login."""
 MOST_IDLE_SECONDS = 30.0
-CRASH = "the process of the handler"
 
-Request = Literal["stop", "retire"]
-"""Both end the claims. After "stop", running jobs get only the shutdown_timeout."""
-
-
-@dataclass(frozen=True)
-class Assignment:
-    """Asks the child to run a worker."""
-
-    spec: Pickled
-    dsn: Pickled
-    task: TaskState
-    worker_id: str
-    isolated_jobs: int
-
-    @property
-    def accumulators(self) -> dict[int, Any]:
-        return self.spec.accumulators | self.dsn.accumulators
-
-
-@dataclass(frozen=True)
-class Exit:
-    """How a worker process ended."""
-
-    completed: int = 0
-    error: str | None = None
-    is_fatal: bool = False
-    """Whether the error fails the call. Otherwise another worker may succeed."""
-    crash: str | None = None
-    """How the process died, if it did not exit cleanly."""
-
-
-Message = Exit | Notice | dict[int, Any] | Literal["busy", "idle", "closing", "closed", "kept"]
-"""From the child. A dict has additions to accumulators; closing and closed are of the lifespan."""
-Interpreter = tuple[subprocess.Popen[bytes], Connection]
-
-_kept: list[Interpreter] = []
+_kept: list[tuple[ForkedProcess, Connection]] = []
 """Those whose threads still had work. Later tasks use them, and they end with this process."""
 
 
 class WorkerProcess:
-    """A new interpreter: a fork would lack the threads of the modules that were imported before."""
+    """No fork of the task, which would lack the threads of modules that were imported before."""
 
     def __init__(self, assignment: Assignment, on_notice: Callable[[Notice], None]) -> None:
+        self.has_run_jobs = False
         self._accumulators = assignment.accumulators
         self._on_notice = on_notice
         self._started = time.monotonic()
@@ -82,9 +39,9 @@ class WorkerProcess:
         _kept[:] = [each for each in _kept if each[0].poll() is None]
         if _kept:
             self._process, self.pipe = _kept.pop()
-            self.send(_module_path())
+            self.send(module_path())
         else:
-            self._process, self.pipe = _new_interpreter()
+            self._process, self.pipe = fork()
         self.send(assignment)
 
     @property
@@ -104,8 +61,9 @@ class WorkerProcess:
 
     def kill(self) -> None:
         """Kills the worker and the programs that its handlers started."""
-        with suppress(ProcessLookupError, PermissionError):
-            os.killpg(self._process.pid, signal.SIGKILL)
+        if self._process.pid is not None:
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(self._process.pid, signal.SIGKILL)
 
     def close(self) -> None:
         """A worker that still runs stops by itself."""
@@ -118,6 +76,8 @@ class WorkerProcess:
         with suppress(EOFError, OSError):
             while self.pipe.poll() and time.monotonic() < until:
                 self._note(self.pipe.recv())
+        if self._is_kept or code is not None:
+            self._process.logs.drain()
         if self._is_kept:
             _kept.append((self._process, self.pipe))
             return self._said
@@ -129,7 +89,7 @@ class WorkerProcess:
         self.kill()  # its jobs are about to run again
         how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
         if self._is_closing:
-            return Exit(error=f"the worker's process {how} at the end of lifespan", is_fatal=True)
+            return Exit(end_error=f"the worker's process {how} at the end of lifespan")
         return Exit(crash=f"{CRASH} {how}")
 
     def _note(self, message: Message) -> None:
@@ -148,39 +108,7 @@ class WorkerProcess:
             now = time.monotonic()
             self._ready_at = self._ready_at or now
             self._idle_since = now if message == "idle" else inf
-
-
-def _new_interpreter() -> Interpreter:
-    ours, theirs = Pipe()
-    with theirs:
-        process = subprocess.Popen(
-            [sys.executable, "-c", PROGRAM, str(theirs.fileno()), *_module_path()],
-            stdin=subprocess.DEVNULL,
-            pass_fds=[theirs.fileno()],
-            env=_environment(),
-            # Spark signals its whole process group, which would cut running jobs short.
-            start_new_session=True,
-        )
-    return process, ours
-
-
-def _module_path() -> list[str]:
-    """The task's. pyspark.zip has no bytecode, so the package that contains it loads faster."""
-    zips = [path for path in sys.path if Path(path).name == "pyspark.zip"]
-    others = [path for path in sys.path if path not in zips]
-    found = PathFinder.find_spec("pyspark", others)
-    if found is None or found.origin is None:
-        return sys.path
-    package = Path(found.origin).parent
-    return others if all(Path(path).is_relative_to(package) for path in zips) else sys.path
-
-
-def _environment() -> dict[str, str]:
-    """spark.executor.pyspark.memory limits address space, of which glibc takes 64 MB a thread."""
-    import resource  # the driver may run on Windows
-
-    is_limited = resource.getrlimit(resource.RLIMIT_AS)[0] != resource.RLIM_INFINITY
-    return ({"MALLOC_ARENA_MAX": "1"} if is_limited else {}) | dict(os.environ)
+            self.has_run_jobs = self.has_run_jobs or message == "busy"
 
 
 def _signal_name(number: int) -> str:

@@ -1,0 +1,59 @@
+"""What a Spark task and its worker process tell each other."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from pgbaton.spark._work.notices import Notice
+from pgbaton.spark._work.shipping import Pickled, TaskState
+
+CRASH = "the process of the handler"
+"""The start of the error of a job that killed its process."""
+
+Request = Literal["stop", "retire"]
+"""Both end the claims. After "stop", running jobs get only the shutdown_timeout."""
+
+
+@dataclass(frozen=True)
+class Assignment:
+    """Asks the child to run a worker."""
+
+    spec: Pickled
+    dsn: Pickled
+    task: TaskState
+    worker_id: str
+    isolated_jobs: int
+
+    @property
+    def accumulators(self) -> dict[int, Any]:
+        return self.spec.accumulators | self.dsn.accumulators
+
+
+@dataclass(frozen=True)
+class Exit:
+    """How a worker process ended."""
+
+    completed: int = 0
+    error: str | None = None
+    is_wrong_setup: bool = False
+    """Whether the error is of a kind that every worker is likely to meet."""
+    end_error: str | None = None
+    """Why the end of lifespan failed, after the worker had done its work."""
+    crash: str | None = None
+    """How the process died, if it did not exit cleanly."""
+
+
+Message = Exit | Notice | dict[int, Any] | Literal["busy", "idle", "closing", "closed", "kept"]
+"""From the child. A dict has additions to accumulators; closing and closed are of the lifespan."""
+
+
+def command(module: str, descriptors: Sequence[int], path: Sequence[str]) -> list[str]:
+    """Runs a module's `main` with these descriptors, in an interpreter with this module path."""
+    program = (
+        "import sys; sys.path[:] = sys.argv[1:]; del sys.argv[1:];"
+        f" from pgbaton.spark._work.{module} import main; main(*{list(descriptors)})"
+    )
+    return [sys.executable, "-c", program, *path]

@@ -1,0 +1,62 @@
+"""When the driver of `process` tries again to start a worker, and when it gives up."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import inf
+
+FIRST_PAUSE = 1.0
+LONGEST_PAUSE = 30.0
+TRIAL_SECONDS = 10.0
+"""After a failed start one task tries alone. If it lasts this long, others follow."""
+MOST_FAILED_STARTS = 4
+"""For a call in which no worker has worked, so that a wrong set-up shows quickly."""
+LONGEST_OUTAGE = 3600.0
+
+
+@dataclass
+class Starts:
+    """The failed starts since a worker last worked. Times are those of time.monotonic."""
+
+    has_worked: bool = False
+    error: str | None = None
+    """Of the last failed start."""
+    _failures: int = 0
+    _pause: float = 0.0
+    _failing_since: float = inf
+    _retry_at: float = 0.0
+    _is_trial_next: bool = False
+
+    def allows(self, now: float) -> bool:
+        """Whether a task may start."""
+        return now >= self._retry_at
+
+    def recent_error(self, now: float) -> str | None:
+        """That of the last start, until a later one seems to have succeeded."""
+        return self.error if self._is_trial_next or not self.allows(now) else None
+
+    def note_start(self, now: float) -> None:
+        if self._is_trial_next:
+            self._is_trial_next, self._retry_at = False, now + TRIAL_SECONDS
+
+    def note_work(self) -> None:
+        self.has_worked, self.error, self._is_trial_next = True, None, False
+        self._failures, self._pause, self._retry_at, self._failing_since = 0, 0.0, 0.0, inf
+
+    def note_rest(self) -> None:
+        """Time in which no worker is needed does not count as an outage."""
+        self._failing_since = inf
+
+    def note_failure(self, error: str, now: float, is_alone: bool, is_wrong_setup: bool) -> bool:
+        """Returns whether the call gives up, which it never does while another task runs."""
+        if not self._is_trial_next:  # tasks that started together share a pause
+            self._pause = min(max(FIRST_PAUSE, 2 * self._pause), LONGEST_PAUSE)
+        self.error, self._is_trial_next, self._retry_at = error, True, now + self._pause
+        self._failing_since = min(self._failing_since, now)
+        self._failures += 1
+        if not is_alone:  # the last try must be alone, since tasks compete for connections
+            self._failures = min(self._failures, MOST_FAILED_STARTS - 2)
+            return False
+        if self.has_worked:
+            return now - self._failing_since >= LONGEST_OUTAGE
+        return is_wrong_setup or self._failures >= MOST_FAILED_STARTS

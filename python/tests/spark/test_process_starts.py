@@ -1,0 +1,149 @@
+"""When the driver of `process` starts tasks, and how many. These tests need no JVM."""
+
+from datetime import timedelta
+from itertools import product
+from math import inf
+from types import SimpleNamespace
+
+import pytest
+from drivers import until
+from test_process_tasks import call, client  # noqa: F401
+
+from pgbaton import JobProgress
+from pgbaton.spark._work.demand import Demand
+from pgbaton.spark._work.dispatcher import Dispatcher
+from pgbaton.spark._work.plan import PARTITION_BLOCK, Plan, Report
+from pgbaton.spark._work.shipping import TaskState
+from pgbaton.spark._work.spec import WorkerSpec
+from pgbaton.spark._work.starts import Starts
+
+
+def tries(starts, now=0, limit=inf, is_wrong_setup=False):
+    """The times of starts that all fail at once, until the call gives up."""
+    times = []
+    while len(times) < limit:
+        if starts.allows(now):
+            starts.note_start(now)
+            times.append(now)
+            if starts.note_failure("503", now, True, is_wrong_setup):
+                break
+        now += 1
+    return times
+
+
+def test_a_call_that_never_worked_gives_up_quickly():
+    assert tries(Starts()) == [0, 1, 3, 7]
+    assert tries(Starts(), is_wrong_setup=True) == [0]
+
+
+@pytest.mark.parametrize("is_wrong_setup", [False, True], ids=["lifespan", "import"])
+def test_a_call_that_has_worked_tries_for_an_hour(is_wrong_setup):
+    times = tries(Starts(has_worked=True), is_wrong_setup=is_wrong_setup)
+    assert times[:8] == [0, 1, 3, 7, 15, 31, 61, 91]
+    assert times[-2] < 3600 <= times[-1]
+
+
+@pytest.mark.parametrize("interruption", [Starts.note_work, Starts.note_rest])
+def test_the_hour_starts_again(interruption):
+    starts = Starts(has_worked=True)
+    tries(starts, limit=100)
+    interruption(starts)
+    assert tries(starts, now=10_000)[-1] >= 13_600
+
+
+def test_after_a_failure_one_task_tries_alone_and_others_follow():
+    starts = Starts(has_worked=True)
+    for _ in range(8):
+        assert not starts.note_failure("503", 0, False, False)
+    assert (starts.allows(0.9), starts.allows(1)) == (False, True)
+    starts.note_start(1)
+    assert (starts.allows(10), starts.allows(11)) == (False, True)
+    starts.note_start(11)
+    assert starts.allows(11)
+
+
+def test_no_call_gives_up_beside_a_running_task():
+    for starts in (Starts(), Starts(has_worked=True)):
+        assert not any(starts.note_failure("503", now, False, True) for now in range(0, 9000, 30))
+
+
+def rows(**jobs):
+    return [
+        JobProgress(queue, status, None, number, 1, None)
+        for queue, numbers in jobs.items()
+        for status, number in zip(("running", "ready"), numbers, strict=True)
+    ]
+
+
+def capacities(batch=None, **options):
+    of_handler = {"job_type": None, "timeout": None, "rules": None, **(batch or {})}
+    return WorkerSpec(("a", "b"), print, bool(batch), None, None, of_handler, options).capacities()
+
+
+@pytest.mark.parametrize(
+    ("options", "jobs", "tasks"),
+    [
+        ({}, {}, 1),
+        ({}, {"a": (0, 10)}, 1),
+        ({}, {"a": (10, 0), "b": (0, 1)}, 2),
+        ({"capacity": 1}, {"a": (1, 4)}, 5),
+        ({"queue_capacity": {"b": 2}}, {"a": (0, 10), "b": (0, 2)}, 1),
+        ({"queue_capacity": {"b": 2}}, {"a": (0, 10), "b": (0, 5)}, 3),
+        ({"batch": {"max_size": 100}}, {"a": (0, 201)}, 2),
+        ({"batch": {"max_size": 100}, "capacity": 100}, {"a": (0, 201)}, 3),
+    ],
+)
+def test_tasks_are_counted_by_their_capacity(options, jobs, tasks):
+    assert Demand(capacities(**options)).tasks(rows(**jobs), 0, 0) == tasks
+
+
+def test_under_a_limit_tasks_are_added_only_when_the_others_fill_up():
+    demand = Demand(capacities(), is_limited=True)
+    wanted = [demand.tasks(rows(a=(running, 1000)), 0, 0) for running in (0, 2, 10, 20, 40)]
+    assert wanted == [1, 1, 2, 4, 8]
+
+
+def test_a_job_does_not_wait_for_a_worker_that_has_room_and_claims_no_more():
+    demand, active, added_at = Demand(capacities()), 1, []
+    for now in range(60):
+        if demand.tasks(rows(a=(1, 1)), active, now) > active:
+            active += 1
+            added_at.append(now)
+    assert added_at == [5, 16, 37]
+    starting = Demand(capacities())
+    assert {starting.tasks(rows(a=(0, 5)), 1, now) for now in range(60)} == {1}
+
+
+def test_the_driver_notices_a_limit(call, client):  # noqa: F811
+    client.enqueue_batch("q", list(range(100)))
+    idle = call(print)
+    plan = Plan(**vars(idle.plan) | {"capacities": {("q",): 10}})
+    dispatcher = Dispatcher(
+        plan, [idle.database], SimpleNamespace(active={}), idle.monitor, 8, inf, None
+    )
+    dispatcher._look_for_limits()
+    assert dispatcher._demand(idle.database) == 10
+    client.set_queue_limits("q", max_running=2)
+    first, _ = client.claim_job_batch("w", ["q"], lease=timedelta(hours=1))
+    dispatcher._note(Report(has_worked=True))
+    dispatcher._look_for_limits()
+    client.complete_jobs([first.id], lease_token=first.lease_token)
+    assert until(lambda: dispatcher._demand(idle.database)) == 1
+
+
+def test_no_two_workers_have_the_same_partition_id():
+    numbers = [0, 1, 7, *(PARTITION_BLOCK * block + n for block in (1, 2, 3) for n in (-1, 0, 1))]
+    ids = [
+        Plan(None, "", (), None, (), (), 0, attempt=attempt).partition_id(number, worker)
+        for attempt, worker, number in product(range(5), range(50), numbers)
+    ]
+    assert ids[:3] == [0, 1, 7]
+    assert len(set(ids)) == len(ids)
+
+
+def test_a_replacement_within_a_task_has_another_partition_id(call, client, monkeypatch):  # noqa: F811
+    ids = []
+    monkeypatch.setattr(TaskState, "capture", lambda id: ids.append(id) or TaskState({}, ""))
+    client.enqueue_batch("q", [1, 2])
+    call(lambda job: None, max_jobs=1).finish()
+    assert len(set(ids)) == len(ids) == 2
