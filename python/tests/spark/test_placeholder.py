@@ -18,7 +18,7 @@ def test_the_tested_versions_are_those_of_the_makefile_and_the_lock():
     assert {".".join(version.split(".")[:2]) for version in versions} == set(TESTED_VERSIONS)
 
 
-@pytest.mark.parametrize("version", ["4.2.0", "4.10.1", "4.4.0-preview1", "5.0.0"])
+@pytest.mark.parametrize("version", ["3.4.4", "4.10.1", "4.4.0-preview1", "5.0.0"])
 def test_another_version_gets_one_warning_instead(version, caplog):
     placeholder = JobPlaceholder(SimpleNamespace(version=version))
     for _ in range(2):

@@ -18,7 +18,7 @@ from pgbaton.spark._compat import VERSION, Py4JJavaError
 from pgbaton.spark._work.isolation import CANCELLED
 
 SLEEP = "select reflect('java.lang.Thread', 'sleep', ms) from values (600000L) as pgbaton (ms)"
-TESTED_VERSIONS = ("3.5", "4.0", "4.1", "4.3")
+TESTED_VERSIONS = ("3.5", "4.0", "4.1", "4.2", "4.3")
 """The versions of Spark whose scheduler JobPlaceholder may change."""
 log = logging.getLogger("pgbaton.spark")
 
