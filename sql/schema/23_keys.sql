@@ -40,8 +40,8 @@ longer wait.';
 comment on column pgbaton.baton_release.id is 'Event number.';
 comment on column pgbaton.baton_release.queue_id is 'Queue of the key.';
 comment on column pgbaton.baton_release.singleton_key is
-'The key; empty if the row has a parent_id. Null for several keys of the queue: with blockers, those in
-deferred_release; without, those that failed jobs no longer block.';
+'The key. If the row has a parent_id: the tag of the children''s tenant, or empty. Null for several keys of the queue:
+with blockers, those in deferred_release; without, those that failed jobs no longer block.';
 comment on column pgbaton.baton_release.parent_id is 'The job that others wait for; null for an event about keys.';
 comment on column pgbaton.baton_release.blockers is 'Identifies the rows of deferred_release that this row stands for.';
 
@@ -51,7 +51,8 @@ comment on sequence pgbaton.baton_release_id_seq is 'Ids of baton_release and re
 -- can appear below an id any more.
 alter table pgbaton.baton_release alter column id set default
 case when pg_current_xact_id() is not null then nextval('pgbaton.baton_release_id_seq') end;
-create index baton_release_key_idx on pgbaton.baton_release (queue_id, singleton_key);
+-- The id is an expression, so that searches by id alone cannot scan this index.
+create index baton_release_key_idx on pgbaton.baton_release (queue_id, singleton_key, (id + 0));
 
 create sequence pgbaton.release_floor_seq as bigint;
 comment on sequence pgbaton.release_floor_seq is
@@ -75,7 +76,8 @@ comment on column pgbaton.deferred_release.singleton_key is 'The key.';
 
 create sequence pgbaton.pause_xid_seq as bigint;
 comment on sequence pgbaton.pause_xid_seq is
-'The highest id of a transaction that paused a key. A sequence, so that every snapshot reads its current value.';
+'The highest id of a transaction that paused a key or added a timed pause. A sequence, so that every snapshot reads its
+current value.';
 
 create table pgbaton.paused_key (
     queue_id integer not null references pgbaton.queue (id),

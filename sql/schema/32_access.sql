@@ -46,6 +46,9 @@ create index audit_set_aside_idx on pgbaton.audit (at) where action = 'set_aside
 -- list_audit: the entries of a queue, and of a job.
 create index audit_queue_idx on pgbaton.audit (queue, id);
 create index audit_job_id_idx on pgbaton.audit (job_id, id) where job_id is not null;
+-- Maintenance: the pauses that handlers asked for.
+create index audit_handler_pause_idx on pgbaton.audit (queue, id)
+where (job_id is not null and action in ('pause_tenant', 'pause_queue')) is true;
 
 create type pgbaton.audit_entry as (
     id bigint,

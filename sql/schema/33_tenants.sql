@@ -67,18 +67,24 @@ create table pgbaton.timed_pause (
     paused_at timestamptz not null,
     ends_at timestamptz not null,
     queue_id integer not null,
-    tenant text collate "C" not null
+    tenant text collate "C" not null,
+    added_by xid8
 );
 comment on table pgbaton.timed_pause is
-'Pauses of tenants and queues. The one that ends last counts. There is no unique key, so adding one never waits.';
+'Pauses of tenants and queues. The one that ends last counts. Transactions share no key, so adding one never waits.';
 comment on column pgbaton.timed_pause.paused_at is 'When it began.';
 comment on column pgbaton.timed_pause.ends_at is 'When it ends.';
 comment on column pgbaton.timed_pause.queue_id is 'Its queue.';
 comment on column pgbaton.timed_pause.tenant is 'Its tenant; empty for the whole queue.';
+comment on column pgbaton.timed_pause.added_by is
+'The transaction that added it; null for its further pauses of the tenant.';
 
 create index timed_pause_tenant_idx on pgbaton.timed_pause (queue_id, tenant, ends_at);
 -- Maintenance and health. Claims do not imply the predicate, so they cannot scan it.
 create index timed_pause_end_idx on pgbaton.timed_pause (ends_at) where paused_at < ends_at;
+-- Claims above READ COMMITTED: the pauses that their snapshot misses.
+create unique index timed_pause_added_idx on pgbaton.timed_pause (added_by, queue_id, tenant)
+where added_by is not null;
 alter table pgbaton.timed_pause replica identity full;
 
 create table pgbaton.tenant_limit (

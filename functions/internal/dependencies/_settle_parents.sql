@@ -1,12 +1,18 @@
 -- Releases, blocks or cancels the children of these parents, handling at most 200 groups. Never waits. Returns the
 -- parents to try again, because the limit was reached or another transaction has locked the parent or a child.
+-- The tenants of the children share the limit, and each gets at least one group.
 create or replace function pgbaton._settle_parents(queue_ids integer[], parent_ids bigint[])
 returns setof pgbaton.baton_release
 language plpgsql volatile
 as $$
 declare
+    v_has_tenants constant boolean := exists (
+        select from pgbaton.queue as q where q.id = any (queue_ids) and q.has_tenants
+    );
+    v_limit constant integer := least(200, pgbaton._row_limit_in_time(2000));
     v_parent record;
-    v_budget integer := least(200, pgbaton._row_limit_in_time(2000));
+    v_budget integer;
+    v_share integer;
     v_wait pgbaton.job_wait;
     v_outcome text;
     v_replacement_id bigint;
@@ -17,21 +23,35 @@ declare
     v_again boolean;
 begin
     for v_parent in
-        select u.parent_id, min(u.queue_id) as queue_id
-        from unnest(queue_ids, parent_ids) as u (queue_id, parent_id)
-        -- Above READ COMMITTED every finished job leaves an event, though few have children.
-        where exists (select from pgbaton.job_edge as e where e.parent_id = u.parent_id offset 0)
-        group by u.parent_id
-        order by u.parent_id
+        select p.parent_id, p.queue_id, p.tag, count(*) filter (where p.ordinal = 1) over () as tenants
+        from (
+            select n.*, row_number() over (
+                partition by n.tag, case when n.tag <> '' then n.queue_id end order by n.parent_id
+            ) as ordinal
+            from (
+                select u.parent_id, min(u.queue_id) as queue_id, case
+                    when v_has_tenants then (select t.tag from pgbaton._tenant_of_children(u.parent_id) as t) else ''
+                end as tag
+                from unnest(queue_ids, parent_ids) as u (queue_id, parent_id)
+                -- Above READ COMMITTED every finished job leaves an event, though few have children.
+                where exists (select from pgbaton.job_edge as e where e.parent_id = u.parent_id offset 0)
+                group by u.parent_id
+                offset 0
+            ) as n
+        ) as p
+        order by p.ordinal, p.parent_id
     loop
+        v_budget := coalesce(v_budget, greatest(v_limit, v_parent.tenants));
+        v_share := least(v_budget, greatest(v_limit / v_parent.tenants, 1));
         v_again := v_budget <= 0;
         if not v_again then
             -- Before reading the status, so that a parent that finishes in between is not missed.
             v_again := not pgbaton._is_job_at_rest(v_parent.parent_id);
             v_outcome := pgbaton._parent_status(v_parent.parent_id, 'wait');
             v_replacement_id := case when v_outcome = 'replaced' then pgbaton._replacement_of(v_parent.parent_id) end;
-            for v_wait in select g.* from pgbaton._groups_of_parent(v_parent.parent_id, v_outcome, v_budget) as g loop
+            for v_wait in select g.* from pgbaton._groups_of_parent(v_parent.parent_id, v_outcome, v_share) as g loop
                 v_budget := v_budget - 1;
+                v_share := v_share - 1;
                 v_verdict := case
                     when v_outcome = 'replaced' then pgbaton._move_edge(v_wait, v_parent.parent_id, v_replacement_id)
                     when v_wait.parent_id = v_parent.parent_id then pgbaton._settle_group(v_wait.child_id, v_wait.no)
@@ -50,10 +70,13 @@ begin
                 end if;
                 v_again := v_again or v_verdict = 'busy';
             end loop;
-            v_again := v_again or v_budget <= 0;
+            if v_share = 0 then
+                v_again := true;
+                perform pgbaton._note_work_left();
+            end if;
         end if;
         if v_again then
-            return query select 0::bigint, v_parent.queue_id, ''::text, v_parent.parent_id, null::xid8[];
+            return query select 0::bigint, v_parent.queue_id, v_parent.tag, v_parent.parent_id, null::xid8[];
         end if;
     end loop;
     if v_budget <= 0 then

@@ -12,7 +12,7 @@ declare
 begin
     v_events := array(
         select r from pgbaton.baton_release as r
-        where r.id >= from_id and (only_id is null or r.id = only_id) and case
+        where r.id between greatest(from_id, only_id) and coalesce(only_id, 9223372036854775807) and case
             when r.blockers is not null then not r.blockers <@ array(select pg_snapshot_xip(pg_current_snapshot()))
             when is_snapshot_current then true
             when pgbaton._may_be_own_row(r.xmin) then false

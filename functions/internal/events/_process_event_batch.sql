@@ -1,5 +1,6 @@
 -- Processes events from the id released_from on; the sweep finds older ones. Handles one page of 1000, or up to ten
--- pages while rows move to or from deferred_release. only_id restricts it to one event.
+-- pages while rows move to or from deferred_release. only_id restricts it to one event. A full page with events
+-- for children in a queue with tenants also gets up to 200 events of other tenants, keys and queues.
 create or replace function pgbaton._process_event_batch(released_from bigint, only_id bigint default null)
 returns void
 language plpgsql volatile
@@ -15,6 +16,17 @@ begin
     for v_round in 1 .. 10 loop
         v_page := pgbaton._lock_events(released_from, only_id, v_is_snapshot_current);
         exit when cardinality(v_page) = 0;
+        if only_id is null and cardinality(v_page) >= pgbaton._row_limit_in_time(1000) then
+            v_page := v_page || array(
+                select unnest(pgbaton._lock_events(o.id, o.id, v_is_snapshot_current))
+                from pgbaton._events_of_others(v_page, released_from, least(cardinality(v_page), 200)) as o (id)
+                where exists (
+                    select from pgbaton.queue as q
+                    where q.id = any (array(select r.queue_id from unnest(v_page) as r where r.parent_id is not null))
+                        and q.has_tenants
+                )
+            );
+        end if;
         select
             array_agg(r.queue_id) filter (where r.kind = 'key') as queue_ids,
             array_agg(r.singleton_key) filter (where r.kind = 'key') as keys,

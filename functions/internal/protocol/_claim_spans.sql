@@ -14,6 +14,7 @@ declare
     v_runs_maintenance boolean := not pgbaton._maintained_recently(v_now);
     v_is_retry boolean := false;
     v_has_repeated boolean := false;
+    v_may_miss_pauses boolean;  -- set only where few claims pay for it: above READ COMMITTED there is an event floor
     v_picked record;
     v_keyed record;
     v_token bigint;
@@ -33,8 +34,10 @@ begin
     loop
         if v_runs_maintenance and v_passed is null then
             perform pgbaton._claim_maintenance(pgbaton._now());
+            v_may_miss_pauses := pgbaton._has_holds() and not pgbaton._is_read_committed();
         elsif v_passed is null and pgbaton._event_floor() is not null then
             perform pgbaton._process_events();
+            v_may_miss_pauses := pgbaton._has_holds() and not pgbaton._is_read_committed();
         end if;
         if limited_ids is not null and v_passed is null then
             select y.yielded, y.wanted into v_yielded, v_wanted
@@ -108,8 +111,11 @@ begin
             queue_ids := pgbaton._remaining_queues(queue_ids, limited_ids, v_spans);
         end if;
     end loop;
-    if v_spans is not null and pgbaton._has_dependencies_or_limits() then
+    if v_spans is not null and (v_may_miss_pauses or pgbaton._has_dependencies_or_limits()) then
         perform pgbaton._require_limits_seen(v_spans, limited_ids);
+        if v_may_miss_pauses then
+            perform pgbaton._require_timed_pauses_seen(v_spans);
+        end if;
     end if;
     if v_spans is not null and limited_ids is not null then
         -- Last, so that a claim takes one job of a key.

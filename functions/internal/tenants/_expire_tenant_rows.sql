@@ -1,4 +1,5 @@
--- Deletes a bounded number of the pauses that have ended, and of the starts that no rate counts any more.
+-- Deletes a bounded number of the pauses that have ended, of the starts that no rate counts any more, and of the audit
+-- entries of handlers' pauses. A queue keeps its newest 1,000 such entries for seven days.
 create or replace function pgbaton._expire_tenant_rows(at timestamptz)
 returns void
 language plpgsql volatile
@@ -22,6 +23,21 @@ begin
         order by o.expires_at
         limit v_max_rows
         for update skip locked
+    ));
+    get diagnostics v_count = row_count;
+    perform pgbaton._note_work_left(v_count = v_max_rows);
+    if not pgbaton._has_holds() then
+        return;
+    end if;
+    delete from pgbaton.audit as a
+    where a.id = any (array(
+        select e.id from pgbaton.queue as q
+        cross join lateral (
+            select o.id, o.at, row_number() over (order by o.id desc) as place from pgbaton.audit as o
+            where o.queue = q.name and (o.job_id is not null and o.action in ('pause_tenant', 'pause_queue')) is true
+        ) as e
+        where e.place > 1000 or e.at < _expire_tenant_rows.at - interval '7 days'
+        limit v_max_rows
     ));
     get diagnostics v_count = row_count;
     perform pgbaton._note_work_left(v_count = v_max_rows);

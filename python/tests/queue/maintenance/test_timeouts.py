@@ -154,6 +154,12 @@ BACKLOGS = {
         f"insert into pgbaton.tenant_start select {OLD}, {OLD}, 1, n, 1, 0, {Q}, n {EACH}",
         "pgbaton.tenant_start",
     ),
+    "tenants: audit log": (
+        f"""select nextval('pgbaton.hold_seq');
+        insert into pgbaton.audit (at, actor, action, queue, job_id)
+        select {OLD}, 'w', 'pause_tenant', 'q', n {EACH}""",
+        "pgbaton.audit where job_id is not null",
+    ),
     "lost turns": (
         TENANTS + "delete from pgbaton.turn",
         "pgbaton.lane where tenant ~ '^[0-9]' and id not in (select lane_id from pgbaton.turn)",

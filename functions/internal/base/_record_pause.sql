@@ -1,4 +1,5 @@
--- Advances pause_xid_seq to the id of this transaction, for _require_pauses_seen. Never lowers it, and keeps no lock.
+-- Advances pause_xid_seq to the id of this transaction, for _require_pauses_seen and _require_timed_pauses_seen. Never
+-- lowers it, and keeps no lock.
 create or replace function pgbaton._record_pause()
 returns void
 language plpgsql volatile
