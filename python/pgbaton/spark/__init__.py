@@ -14,7 +14,7 @@ with extra("spark"):
     from pgbaton.spark._read.history import read_blocked, read_history
     from pgbaton.spark._read.snapshot import Snapshot, snapshot
     from pgbaton.spark._runs import ErrorCount, RunReport, outcomes, run_report, wait
-    from pgbaton.spark._work.claim import Claim, Settled, claim
+    from pgbaton.spark._work.claim.held_jobs import Claim, Settled, claim
     from pgbaton.spark._work.process import Processed, process
     from pgbaton.spark._write.enqueue import Enqueued, Part, enqueue, foreach_batch
 

@@ -27,6 +27,7 @@ BAD_ARGUMENT = "22023"
 # oversized payload.
 OF_A_ROW = {"PB002", "PB005", "PB011"}
 CONNECTION_FAILURE = "08006"
+CANCELLED = re.compile(r"SPARK_JOB_CANCELLED|OPERATION_CANCELED|Job \d+ cancelled")
 # The prefix of a message that names a row of the statement.
 NUMBERED = re.compile(r"^(singleton_key|dedup_id|payload) 1\b")
 _NOT_TEXT = re.compile(r"holds (a NUL character|bytes that are not UTF-8)")

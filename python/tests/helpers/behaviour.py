@@ -43,6 +43,18 @@ HELPERS = (
     "python/tests/worker/conftest.py",
     "python/tests/worker/fast_worker.py",
 )
+# Private modules that the baseline's tests import, and that have moved since: the start of each
+# import statement, and what replaces it.
+WORK = "from pgbaton.spark._work"
+MOVED = {
+    f"{WORK} import claim": f"{WORK}.claim import held_jobs",
+    f"{WORK} import failures": f"{WORK}.driver import failures",
+    f"{WORK}.buckets import": f"{WORK}.claim.buckets import",
+    f"{WORK}.claim import Claim": f"{WORK}.claim.held_jobs import Claim",
+    f"{WORK}.payloads import": f"{WORK}.values.payloads import",
+    f"{WORK}.results import": f"{WORK}.values.results import",
+    f"{WORK}.values import": f"{WORK}.values.worker import",
+}
 # Every Python test loads the harness. It makes databases and selects tests.
 PLUGINS = ("most_cases", "prerequisites", "sampling", "tiers", "usage")
 LOADED = (*PLUGINS, "polling", "profiled", "session_pool")
@@ -75,9 +87,18 @@ def make_tree(tree: Path, code: Path) -> None:
     for helper in [*ROOT.glob("pgtap/lib/*.sql"), *TESTS.glob("helpers/*.py")]:
         if not (target := tree / helper.relative_to(ROOT)).exists():
             shutil.copy2(helper, target)
+    follow_moves(tree)
     (tree / "build").mkdir()
     for installed in ("axe", "node"):
         (tree / "build" / installed).symlink_to(ROOT / "build" / installed)
+
+
+def follow_moves(tree: Path) -> None:
+    for module in tree.glob("python/tests/**/test_*.py"):
+        text = module.read_text("utf-8")
+        for old, new in MOVED.items():
+            text = text.replace(old, new)
+        module.write_text(text, "utf-8")
 
 
 def names_of_tests(module: Path) -> list[str]:

@@ -17,9 +17,9 @@ from pyspark.sql import functions as F
 
 from pgbaton.errors import UnknownQueue
 from pgbaton.spark import Settled, claim
-from pgbaton.spark._work import claim as _claim
-from pgbaton.spark._work.buckets import id_buckets
-from pgbaton.spark._work.claim import Claim
+from pgbaton.spark._work.claim import held_jobs as _claim
+from pgbaton.spark._work.claim.buckets import id_buckets
+from pgbaton.spark._work.claim.held_jobs import Claim
 
 Conn = psycopg.Connection[Any]
 

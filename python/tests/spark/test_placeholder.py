@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from pgbaton import _assemble
-from pgbaton.spark._work.placeholder import TESTED_VERSIONS, JobPlaceholder
+from pgbaton.spark._work.driver.placeholder import TESTED_VERSIONS, JobPlaceholder
 
 ROOT = _assemble.source_root()
 

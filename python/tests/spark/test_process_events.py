@@ -18,7 +18,7 @@ from test_process_waits import active_jobs
 
 from pgbaton import Client, Snooze
 from pgbaton.spark import _progress, process
-from pgbaton.spark._work import starts
+from pgbaton.spark._work.driver import starts
 
 HOUR = timedelta(hours=1)
 KEYS, STEPS = 6, 8

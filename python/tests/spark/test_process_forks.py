@@ -16,9 +16,9 @@ import pytest
 from drivers import until
 from test_process_tasks import call, client, end_spark_worker, logged  # noqa: F401
 
-from pgbaton.spark._work import forks, worker_process
-from pgbaton.spark._work.logs import LogSetup
-from pgbaton.spark._work.shipping import TaskState
+from pgbaton.spark._work.shared.log_setup import LogSetup
+from pgbaton.spark._work.shared.shipping import TaskState
+from pgbaton.spark._work.task import forks, worker_process
 
 
 @pytest.fixture(autouse=True)

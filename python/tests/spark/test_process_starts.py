@@ -10,12 +10,12 @@ from drivers import until
 from test_process_tasks import call, client  # noqa: F401
 
 from pgbaton import JobProgress
-from pgbaton.spark._work.demand import Demand
-from pgbaton.spark._work.dispatcher import Dispatcher
-from pgbaton.spark._work.plan import PARTITION_BLOCK, Plan, Report
-from pgbaton.spark._work.shipping import TaskState
-from pgbaton.spark._work.spec import WorkerSpec
-from pgbaton.spark._work.starts import Starts
+from pgbaton.spark._work.driver.demand import Demand
+from pgbaton.spark._work.driver.dispatcher import Dispatcher
+from pgbaton.spark._work.driver.starts import Starts
+from pgbaton.spark._work.shared.plan import PARTITION_BLOCK, Plan, Report
+from pgbaton.spark._work.shared.shipping import TaskState
+from pgbaton.spark._work.shared.spec import WorkerSpec
 
 
 def tries(starts, now=0, limit=inf, is_wrong_setup=False):

@@ -13,14 +13,14 @@ import pytest
 from drivers import until
 
 from pgbaton import Client
-from pgbaton.spark._work import worker_process
-from pgbaton.spark._work.database import Database
-from pgbaton.spark._work.dispatcher import Dispatcher
-from pgbaton.spark._work.monitor import Monitor
-from pgbaton.spark._work.plan import Plan, Report
-from pgbaton.spark._work.shipping import Pickled, TaskState
-from pgbaton.spark._work.spec import WorkerSpec
-from pgbaton.spark._work.supervisor import Supervisor
+from pgbaton.spark._work.driver.database import Database
+from pgbaton.spark._work.driver.dispatcher import Dispatcher
+from pgbaton.spark._work.driver.monitor import Monitor
+from pgbaton.spark._work.shared.plan import Plan, Report
+from pgbaton.spark._work.shared.shipping import Pickled, TaskState
+from pgbaton.spark._work.shared.spec import WorkerSpec
+from pgbaton.spark._work.task import worker_process
+from pgbaton.spark._work.task.supervisor import Supervisor
 
 SENDER = """
 import pathlib, queue, threading, time

@@ -12,7 +12,7 @@ from pyspark.errors import StreamingQueryException
 
 from pgbaton import Client, Fail, FailedAttempts
 from pgbaton.spark import _progress, process
-from pgbaton.spark._work import failures, reasons
+from pgbaton.spark._work.driver import failures, reasons
 
 HOUR = timedelta(hours=1)
 

@@ -16,15 +16,15 @@ from pyspark.sql import Row
 
 from pgbaton import Client, task
 from pgbaton.spark import enqueue, outcomes, process
-from pgbaton.spark._work.results import result_text
-from pgbaton.spark._work.shipping import Pickled
-from pgbaton.spark._work.values import TaskCall
+from pgbaton.spark._work.shared.shipping import Pickled
+from pgbaton.spark._work.values.results import result_text
+from pgbaton.spark._work.values.worker import TaskCall
 
 SCRIPT = Path(__file__).with_name("script_classes.py").read_text("utf-8")
 # Pickled before anything has run, since a first use completes some classes.
 DRIVER = """
 import pickle, sys
-from pgbaton.spark._work.shipping import Pickled
+from pgbaton.spark._work.shared.shipping import Pickled
 sent = {name: Pickled.of(case).data for name, case in CASES.items()}
 pickle.dump((sent, {name: repr(case()) for name, case in CASES.items()}), sys.stdout.buffer)
 """

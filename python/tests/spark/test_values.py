@@ -18,9 +18,9 @@ from pyspark.sql import types as T
 
 from pgbaton import Client, Retry, Worker, task
 from pgbaton._serde.json_text import JsonText
-from pgbaton.spark._work.payloads import Mismatch, typed
-from pgbaton.spark._work.results import result_text
-from pgbaton.spark._work.values import SparkWorker
+from pgbaton.spark._work.values.payloads import Mismatch, typed
+from pgbaton.spark._work.values.results import result_text
+from pgbaton.spark._work.values.worker import SparkWorker
 
 AMOUNT = Decimal("12.345678901234567891")
 PAYMENT = T.StructType().add("amount", T.DecimalType(38, 18)).add("day", T.DateType())

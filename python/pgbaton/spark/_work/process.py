@@ -30,13 +30,13 @@ from pgbaton.spark._errors import plain_errors
 from pgbaton.spark._progress import progress
 from pgbaton.spark._remaining import UNFINISHED, count
 from pgbaton.spark._typed import data_type
-from pgbaton.spark._work.database import Database
-from pgbaton.spark._work.dispatcher import Dispatcher
-from pgbaton.spark._work.monitor import Monitor
-from pgbaton.spark._work.plan import Plan
-from pgbaton.spark._work.shipping import Pickled
-from pgbaton.spark._work.spec import WorkerSpec, check_option_names
-from pgbaton.spark._work.task_pool import TaskPool
+from pgbaton.spark._work.driver.database import Database
+from pgbaton.spark._work.driver.dispatcher import Dispatcher
+from pgbaton.spark._work.driver.monitor import Monitor
+from pgbaton.spark._work.driver.task_pool import TaskPool
+from pgbaton.spark._work.shared.plan import Plan
+from pgbaton.spark._work.shared.shipping import Pickled
+from pgbaton.spark._work.shared.spec import WorkerSpec, check_option_names
 from pgbaton.spark._workers import require_workers
 
 DEAD_LETTER_ADVICE = "retry or skip each dead letter: `pgbaton job retry`, `pgbaton job skip`"

@@ -13,7 +13,7 @@ from uuid import UUID
 
 from pgbaton._serde.arguments import json_value
 from pgbaton._serde.json_text import JsonText
-from pgbaton.spark._work.row_results import rows_as_dicts
+from pgbaton.spark._work.values.row_results import rows_as_dicts
 
 JSONB_BYTES = 2**28
 _json = json.JSONEncoder(allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode

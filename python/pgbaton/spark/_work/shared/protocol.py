@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from pgbaton.spark._work.notices import Notice
-from pgbaton.spark._work.shipping import Pickled, TaskState
+from pgbaton.spark._work.shared.notices import Notice
+from pgbaton.spark._work.shared.shipping import Pickled, TaskState
 
 CRASH = "the process of the handler"
 """The start of the error of a job that killed its process."""
@@ -51,9 +51,9 @@ Message = Exit | Notice | dict[int, Any] | Literal["busy", "idle", "closing", "c
 
 
 def command(module: str, descriptors: Sequence[int], path: Sequence[str]) -> list[str]:
-    """Runs a module's `main` with these descriptors, in an interpreter with this module path."""
+    """Calls `main` of a module of child/ with these descriptors, and with this module path."""
     program = (
         "import sys; sys.path[:] = sys.argv[1:]; del sys.argv[1:];"
-        f" from pgbaton.spark._work.{module} import main; main(*{list(descriptors)})"
+        f" from pgbaton.spark._work.child.{module} import main; main(*{list(descriptors)})"
     )
     return [sys.executable, "-c", program, *path]

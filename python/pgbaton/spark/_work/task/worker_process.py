@@ -12,9 +12,9 @@ from multiprocessing.connection import Connection
 
 from pyspark import cloudpickle
 
-from pgbaton.spark._work.forks import ForkedProcess, fork, module_path
-from pgbaton.spark._work.notices import Notice
-from pgbaton.spark._work.protocol import CRASH, Assignment, Exit, Message, Request
+from pgbaton.spark._work.shared.notices import Notice
+from pgbaton.spark._work.shared.protocol import CRASH, Assignment, Exit, Message, Request
+from pgbaton.spark._work.task.forks import ForkedProcess, fork, module_path
 
 LEAST_IDLE_SECONDS = 2.0
 """A start also costs a Spark job and what lifespan does, such as a login."""

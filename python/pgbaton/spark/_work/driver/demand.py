@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from math import ceil, inf
 
 from pgbaton.models import JobProgress
 from pgbaton.spark._remaining import count
+from pgbaton.spark._work.shared.plan import Capacities
 
 PATIENCE_SECONDS = 5.0
-Capacities = Mapping[tuple[str, ...], int]
-"""How many jobs a worker runs at once, for each group of queues that share a capacity."""
 
 
 @dataclass

@@ -18,10 +18,10 @@ from pgbaton._connection.policy import Dsn
 from pgbaton.spark._compat import VERSION
 from pgbaton.spark._errors import other_pythons_noted
 from pgbaton.spark._jdbc import is_connect
-from pgbaton.spark._work.placeholder import JobPlaceholder, QueryPlaceholder
-from pgbaton.spark._work.plan import Plan, Report
-from pgbaton.spark._work.shipping import Pickled
-from pgbaton.spark._work.supervisor import run_task
+from pgbaton.spark._work.driver.placeholder import JobPlaceholder, QueryPlaceholder
+from pgbaton.spark._work.shared.plan import Plan, Report
+from pgbaton.spark._work.shared.shipping import Pickled
+from pgbaton.spark._work.task.supervisor import run_task
 
 
 class TaskPool:

@@ -16,7 +16,7 @@ from pyspark.sql.types import ArrayType, BooleanType, DataType, IntegralType, Ma
 
 from pgbaton._client.calls import JsonbLoader
 from pgbaton.spark._field_names import by_field
-from pgbaton.spark._work.results import result_text
+from pgbaton.spark._work.values.results import result_text
 
 _DECODER = json.JSONDecoder(parse_float=Decimal)
 _INTERVAL = re.compile(r"INTERVAL '(-?)([\d :.]+)' (DAY|HOUR|MINUTE|SECOND)( TO \w+)?")

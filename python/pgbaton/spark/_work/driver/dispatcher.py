@@ -16,12 +16,12 @@ from pgbaton._connection.transient import is_transient
 from pgbaton._util.text import printable_lines
 from pgbaton.spark._errors import advice_for
 from pgbaton.spark._remaining import UNFINISHED, count
-from pgbaton.spark._work.database import Database
-from pgbaton.spark._work.demand import Demand
-from pgbaton.spark._work.monitor import Monitor, State
-from pgbaton.spark._work.plan import LEAD, Plan, Report, pause_after
-from pgbaton.spark._work.starts import Starts
-from pgbaton.spark._work.task_pool import TaskPool
+from pgbaton.spark._work.driver.database import Database
+from pgbaton.spark._work.driver.demand import Demand
+from pgbaton.spark._work.driver.monitor import Monitor, State
+from pgbaton.spark._work.driver.starts import Starts
+from pgbaton.spark._work.driver.task_pool import TaskPool
+from pgbaton.spark._work.shared.plan import LEAD, Plan, Report, pause_after
 
 CHECK_SECONDS = 0.1
 CANCEL_SECONDS = 2.0

@@ -16,9 +16,9 @@ from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.claiming.subscriptions import list_options
 from pgbaton._runtime.handlers.batch import jobs_per_slot
 from pgbaton._runtime.handlers.hooks import is_asynchronous
-from pgbaton.spark._work.demand import Capacities
-from pgbaton.spark._work.shipping import is_importable
-from pgbaton.spark._work.values import SparkWorker
+from pgbaton.spark._work.shared.plan import Capacities
+from pgbaton.spark._work.shared.shipping import is_importable
+from pgbaton.spark._work.values.worker import SparkWorker
 from pgbaton.tasks import Task, copy_of
 from pgbaton.worker import Worker
 
@@ -75,7 +75,7 @@ class WorkerSpec:
         """Those of its worker, in jobs that could be claimed apart."""
         worker = self.build("", "capacities")
         own = worker._settings.queue_capacity
-        groups = {(queue,): capacity for queue, capacity in own.items()}
+        groups: dict[tuple[str, ...], int] = {(queue,): capacity for queue, capacity in own.items()}
         if shared := tuple(queue for queue in self.queues if queue not in own):
             groups[shared] = worker._settings.capacity
         [handler, *_] = worker._handlers.by_job_type(self.queues[0]).values()

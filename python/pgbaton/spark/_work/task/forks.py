@@ -10,8 +10,8 @@ from importlib.machinery import PathFinder
 from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 
-from pgbaton.spark._work.logs import LogRelay
-from pgbaton.spark._work.protocol import command
+from pgbaton.spark._work.shared.protocol import command
+from pgbaton.spark._work.task.log_relay import LogRelay
 
 _servers: list[ForkServer] = []
 """The last one is in use. All end with this process."""

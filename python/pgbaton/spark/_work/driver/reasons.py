@@ -9,8 +9,8 @@ from datetime import timedelta
 from pgbaton.models import JobProgress, JobStatus
 from pgbaton.spark._errors import shortened
 from pgbaton.spark._remaining import UNFINISHED, excerpt
-from pgbaton.spark._work.plan import Plan
-from pgbaton.spark._work.protocol import CRASH
+from pgbaton.spark._work.shared.plan import Plan
+from pgbaton.spark._work.shared.protocol import CRASH
 
 SILENCE = timedelta(seconds=10)
 """A worker with jobs sends a heartbeat every second. This decides only the wording."""

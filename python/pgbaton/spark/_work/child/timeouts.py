@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 
 from pgbaton._runtime.jobs.run import Run, RunningJob
 from pgbaton._runtime.jobs.slots import Slot
-from pgbaton.spark._work.notices import Notice
+from pgbaton.spark._work.shared.notices import Notice
 
 
 class Timeouts:

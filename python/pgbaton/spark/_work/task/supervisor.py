@@ -21,11 +21,11 @@ from pgbaton._connection.transient import is_transient
 from pgbaton._util.text import sentence
 from pgbaton.client import Client
 from pgbaton.spark._collector import spare_imports
-from pgbaton.spark._work.notices import Notice
-from pgbaton.spark._work.plan import LEAD, Plan, Report, pause_after
-from pgbaton.spark._work.protocol import Assignment, Exit
-from pgbaton.spark._work.shipping import Pickled, TaskState
-from pgbaton.spark._work.worker_process import WorkerProcess
+from pgbaton.spark._work.shared.notices import Notice
+from pgbaton.spark._work.shared.plan import LEAD, Plan, Report, pause_after
+from pgbaton.spark._work.shared.protocol import Assignment, Exit
+from pgbaton.spark._work.shared.shipping import Pickled, TaskState
+from pgbaton.spark._work.task.worker_process import WorkerProcess
 
 if TYPE_CHECKING:
     import pyarrow as pa

@@ -14,9 +14,9 @@ from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.handlers.coding import Coding, set_payload
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import NOT_AWAITED, Fail, UnstorableResult
-from pgbaton.spark._work.payloads import DecimalLoader, Mismatch, typed
-from pgbaton.spark._work.results import builtin, result_text
-from pgbaton.spark._work.row_results import rows_as_dicts
+from pgbaton.spark._work.values.payloads import DecimalLoader, Mismatch, typed
+from pgbaton.spark._work.values.results import builtin, result_text
+from pgbaton.spark._work.values.row_results import rows_as_dicts
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
 

@@ -42,8 +42,8 @@ from pgbaton.spark._errors import (
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, check_partitions
 from pgbaton.spark._rows import as_json
 from pgbaton.spark._views import CLAIMED, schema_of
-from pgbaton.spark._work.buckets import id_buckets, key_buckets, read_buckets
-from pgbaton.spark._work.isolation import cohorts_of, one_cohort, task_failure
+from pgbaton.spark._work.claim.buckets import id_buckets, key_buckets, read_buckets
+from pgbaton.spark._work.claim.isolation import cohorts_of, one_cohort, task_failure
 from pgbaton.spark._workers import require_workers
 
 STATEMENT_JOBS = 5_000

@@ -11,10 +11,10 @@ import psycopg
 from pyspark.errors import AnalysisException, PySparkException
 
 from pgbaton.spark._compat import Py4JJavaError
+from pgbaton.spark._errors import CANCELLED
 
 # PySpark raises these on the driver, before any task has seen a job.
 BEFORE_TASKS = (AnalysisException, AttributeError, ImportError, LookupError, TypeError, ValueError)
-CANCELLED = re.compile(r"SPARK_JOB_CANCELLED|OPERATION_CANCELED|Job \d+ cancelled")
 PYTHON_ERROR = re.compile(r"^[\w.]*(?:Error|Exception)\b.*", re.MULTILINE)
 MESSAGE_CHARACTERS = 2_000
 

@@ -14,11 +14,11 @@ from pgbaton._util.log_filter import Block
 from pgbaton.models import JobProgress
 from pgbaton.spark._errors import advice_for, shortened
 from pgbaton.spark._remaining import UNFINISHED, blocked_by, count, excerpt
-from pgbaton.spark._work.database import Database
-from pgbaton.spark._work.failures import Failures
-from pgbaton.spark._work.notices import Notice
-from pgbaton.spark._work.plan import Plan, pause_after
-from pgbaton.spark._work.reasons import Reason, waiting_for
+from pgbaton.spark._work.driver.database import Database
+from pgbaton.spark._work.driver.failures import Failures
+from pgbaton.spark._work.driver.reasons import Reason, waiting_for
+from pgbaton.spark._work.shared.notices import Notice
+from pgbaton.spark._work.shared.plan import Plan, pause_after
 
 WATCH_SECONDS = 1.0
 RESTART_SECONDS = 30.0

@@ -18,8 +18,8 @@ from pgbaton._connection.policy import Dsn, resolve
 from pgbaton.client import Client
 from pgbaton.models import FailedAttempts, JobProgress, JobStatus
 from pgbaton.spark._dsn import HAS_PROGRESS, Target
-from pgbaton.spark._work.notices import Inbox
-from pgbaton.spark._work.plan import Plan
+from pgbaton.spark._work.shared.notices import Inbox
+from pgbaton.spark._work.shared.plan import Plan
 
 HEARTBEAT_SECONDS = 5.0
 FAILOVER_PARAMETERS = ("host", "hostaddr", "port", "target_session_attrs", "load_balance_hosts")

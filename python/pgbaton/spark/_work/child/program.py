@@ -30,13 +30,13 @@ from pgbaton._runtime.supervisor import Supervisor
 from pgbaton._runtime.system.memory import resident_memory
 from pgbaton._runtime.system.output import buffer_by_line, flush_files, flush_output
 from pgbaton._runtime.system.restart import finalize
-from pgbaton.spark._work.logs import LogForwarder
-from pgbaton.spark._work.notices import Notice
-from pgbaton.spark._work.protocol import Assignment, Exit, Message
-from pgbaton.spark._work.shipping import Accumulators, forget_shared_variables
-from pgbaton.spark._work.spec import LIFESPAN_ADVICE, WorkerSpec
-from pgbaton.spark._work.threads import Threads
-from pgbaton.spark._work.timeouts import Timeouts
+from pgbaton.spark._work.child.log_forwarder import LogForwarder
+from pgbaton.spark._work.child.threads import Threads
+from pgbaton.spark._work.child.timeouts import Timeouts
+from pgbaton.spark._work.shared.notices import Notice
+from pgbaton.spark._work.shared.protocol import Assignment, Exit, Message
+from pgbaton.spark._work.shared.shipping import Accumulators, forget_shared_variables
+from pgbaton.spark._work.shared.spec import LIFESPAN_ADVICE, WorkerSpec
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
 

@@ -18,8 +18,8 @@ from contextlib import suppress
 from multiprocessing.connection import Connection
 from typing import NoReturn
 
-from pgbaton.spark._work import child
-from pgbaton.spark._work.protocol import command
+from pgbaton.spark._work.child import program
+from pgbaton.spark._work.shared.protocol import command
 
 TICK_SECONDS = 0.05
 END_SECONDS = 2.0
@@ -61,13 +61,14 @@ def _fork(descriptors: list[int], requests: socket.socket, statuses: dict[int, C
         return
     os.setsid()
     status.send(os.getpid())
-    for each in (requests, status, *statuses.values()):
+    requests.close()
+    for each in (status, *statuses.values()):
         each.close()
     if has_threads:  # as from a monitoring agent in sitecustomize; a fork lacks them
-        os.execv(sys.executable, command("child", pipes, sys.path))
+        os.execv(sys.executable, command("program", pipes, sys.path))
     if (generator := sys.modules.get("numpy.random")) is not None:
         generator.seed()  # unlike `random`, it would repeat its numbers in each fork
-    child.main(*pipes)
+    program.main(*pipes)
 
 
 class Programs:

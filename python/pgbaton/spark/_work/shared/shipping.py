@@ -21,13 +21,13 @@ from pyspark.accumulators import Accumulator, _accumulatorRegistry
 from pyspark.sql import SparkSession
 
 from pgbaton.spark._jdbc import is_connect
-from pgbaton.spark._work.classes import (
+from pgbaton.spark._work.shared.classes import (
     UnsendableClass,
     rebuild_if_incomplete,
     reduce_constraints,
     repaired,
 )
-from pgbaton.spark._work.logs import LogSetup
+from pgbaton.spark._work.shared.log_setup import LogSetup
 from pgbaton.tasks import Task, can_be_found, copy_of, find
 
 LARGE_BYTES = 2**20

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 
 from pgbaton._client.protocol import Subscription
 from pgbaton.client import Client
-from pgbaton.spark._work.demand import Capacities
-from pgbaton.spark._work.notices import Notice
-from pgbaton.spark._work.shipping import Pickled
+from pgbaton.spark._work.shared.notices import Notice
+from pgbaton.spark._work.shared.shipping import Pickled
 
 PAUSE_PER_SECOND_OF_CHECK = 20
 LONGEST_PAUSE = 5.0
@@ -18,6 +18,9 @@ LEAD = 2
 """A task starts this many of a worker's start times before a job is due."""
 LOOK_AHEAD = timedelta(minutes=2)
 PARTITION_BLOCK = 10_000
+
+Capacities = Mapping[tuple[str, ...], int]
+"""How many jobs a worker runs at once, for each group of queues that share a capacity."""
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,7 @@ from dataclasses import replace
 from pgbaton._util.log_filter import Block
 from pgbaton.models import FailedAttempts
 from pgbaton.spark._errors import advice_for, shortened
-from pgbaton.spark._work.database import Database
+from pgbaton.spark._work.driver.database import Database
 
 RECOUNT_SECONDS = 30.0
 """Attempts are read again for at least this long, since they commit out of order."""

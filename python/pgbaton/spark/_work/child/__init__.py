@@ -1,0 +1,1 @@
+"""The programs that a Spark task of `process` starts."""

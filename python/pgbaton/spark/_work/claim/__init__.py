@@ -1,0 +1,1 @@
+"""`claim`: jobs as a DataFrame, held by the driver."""

@@ -1,0 +1,1 @@
+"""What the driver, the tasks and their children send each other."""

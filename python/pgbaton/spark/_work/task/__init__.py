@@ -1,0 +1,1 @@
+"""The side of `process` that runs in a Spark task."""

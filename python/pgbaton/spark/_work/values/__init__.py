@@ -1,0 +1,1 @@
+"""Payloads and results as Spark's types."""
