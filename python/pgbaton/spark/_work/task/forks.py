@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import atexit
 import os
 import socket
 import subprocess
 import sys
+from contextlib import suppress
 from importlib.machinery import PathFinder
 from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
@@ -86,6 +88,14 @@ def module_path() -> list[str]:
         return sys.path
     package = Path(found.origin).parent
     return others if all(Path(path).is_relative_to(package) for path in zips) else sys.path
+
+
+@atexit.register
+def _end_servers() -> None:
+    for server in _servers:
+        server.requests.close()
+        with suppress(subprocess.TimeoutExpired):  # it waits for its forks
+            server.process.wait(1)
 
 
 def _server() -> ForkServer:
