@@ -5,7 +5,16 @@ from pgbaton import _startup
 
 _startup.guard_stop_signals()  # before the slow imports
 
-from pgbaton._serde.arguments import DEFAULT, Default, Interval, JobFilter, JobSearch, Json, NewJob
+from pgbaton._serde.arguments import (
+    DEFAULT,
+    Default,
+    Interval,
+    JobFilter,
+    JobSearch,
+    Json,
+    Name,
+    NewJob,
+)
 from pgbaton._serde.codec import CodecError
 from pgbaton._util import log_filter as _log_filter
 from pgbaton.client import AsyncClient, AsyncPool, Client, Pool
@@ -150,6 +159,7 @@ __all__ = [
     "LeaseLost",
     "ListedJob",
     "LiveStat",
+    "Name",
     "NewJob",
     "NextJobs",
     "NotPermitted",

@@ -16,6 +16,7 @@ from pgbaton._runtime.handlers.routing import Handlers
 from pgbaton._runtime.jobs.run import FIELDS, Run, RunningJob
 from pgbaton._runtime.outcomes import cleaned
 from pgbaton._runtime.shared.context import Context
+from pgbaton._serde.arguments import id_as_text
 from pgbaton.client import AsyncClient
 from pgbaton.errors import KeyRequired, NotPermitted, UnknownQueue
 from pgbaton.models import ClaimedJob
@@ -115,6 +116,6 @@ def leftover_checks(timers: Iterable[Timer], code: Code) -> list[Timer]:
     names: dict[tuple[str, str | None], list[str]] = {}
     for timer in timers:
         if isinstance(timer, Declaration):
-            key = (timer.queue, timer.job.get("singleton_key"))
+            key = (timer.queue, id_as_text(timer.job.get("singleton_key")))
             names.setdefault(key, []).append(repr(timer.name))
     return [LeftoverCheck(*key, ", ".join(of_key), code) for key, of_key in names.items()]

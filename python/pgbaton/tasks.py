@@ -18,6 +18,7 @@ from pgbaton._runtime.outcomes import UNSTORED, Rules, check_rules
 from pgbaton._serde.arguments import (
     JobOptions,
     Json,
+    Name,
     NewJob,
     argument,
     check_boolean,
@@ -44,7 +45,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
 KEYS = (str, int, UUID)
-Tenant: TypeAlias = str | Callable[..., str | int | UUID | None]
+Tenant: TypeAlias = Name | Callable[..., Name | None]
 
 
 class BadArguments(ValueError):
@@ -242,7 +243,7 @@ class Task(Generic[P, R]):
         """The same task with other options, for example `send.using(delay=HOUR).enqueue(...)`.
 
         Args:
-            tenant (str | Callable): as for `task`; default the task's.
+            tenant (Name | Callable): as for `task`; default the task's.
             **options (JobOptions): as for enqueue_job; they override those of the task.
 
         Returns:
@@ -401,7 +402,7 @@ class Task(Generic[P, R]):
         else:
             with_tenant(None, tenant)  # raises what is wrong with it
 
-    def _tenant_of(self, given: Mapping[str, Any]) -> str | None:
+    def _tenant_of(self, given: Mapping[str, Any]) -> Name | None:
         if callable(self._tenant):
             return self._compute(self._tenant, self._tenant_parts, given, "tenant")
         return self._tenant
@@ -443,7 +444,7 @@ def task(
             example `lambda order_id: f"order {order_id}"`; default none.
         task_dedup_id (Callable): computes a dedup id in the same way. Unlike `dedup_id`, which all
             tasks of a queue share, it is scoped to this task. Default none.
-        tenant (str | Callable): whose jobs they are, in a queue whose tenants take turns: a name,
+        tenant (Name | Callable): whose jobs they are, in a queue whose tenants take turns: a name,
             or a function like `key`. Default none.
         schedule (str | timedelta | Schedule | list[Schedule]): when workers that have the task
             enqueue it; default never.

@@ -17,12 +17,15 @@ from contextlib import contextmanager
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import Any, Final, TypeAlias, TypedDict
+from uuid import UUID
 
 from pgbaton import _tenants
 from pgbaton._serde.json_text import JsonText, write
 
 Json: TypeAlias = Any
 Interval: TypeAlias = timedelta | str
+Name: TypeAlias = str | int | UUID
+"""A key, a tenant or a deduplication id. An integer or a UUID stands for its text."""
 
 
 class JsonList(list["str | None"]):
@@ -49,7 +52,7 @@ class JobOptions(TypedDict, total=False):
     """The job options of `enqueue_job`. Omitted ones take the server's defaults."""
 
     priority: int
-    singleton_key: str | None
+    singleton_key: Name | None
     tags: Iterable[str]
     run_at: datetime | None
     delay: Interval | None
@@ -58,7 +61,7 @@ class JobOptions(TypedDict, total=False):
     retry_backoff: bool | None
     backoff_schedule: Iterable[Interval] | None
     keys_if_undelivered: Iterable[Iterable[str]] | None
-    dedup_id: str | None
+    dedup_id: Name | None
     on_duplicate: str
     headers: Mapping[str, str] | None
     after: Iterable[int]
@@ -72,7 +75,7 @@ class SingleJob(JobOptions, total=False):
 
     payload: Json
     job_type: str
-    tenant: str | None
+    tenant: Name | None
 
 
 class NewJob(SingleJob, total=False):
@@ -92,7 +95,7 @@ class JobSearch(TypedDict, total=False):
     job_type: str
     tags: Iterable[str]
     """All of them."""
-    singleton_key: str
+    singleton_key: Name
     worker_id: str
     """The worker that claimed it last."""
     error: str
@@ -119,7 +122,7 @@ class JobFilter(TypedDict, total=False):
     job_type: str
     tags: Iterable[str]
     """All of them."""
-    singleton_key: str
+    singleton_key: Name
     error: str
     """Part of the last error."""
     failed_after: datetime
@@ -263,13 +266,29 @@ def texts(values: Iterable[str | None] | None) -> Argument:
     return None if values is None else array(map(text, checked_iterable(values)))
 
 
-def with_tenant(tags: Iterable[str] | None, tenant: str | None) -> Iterable[str] | None:
+def id_as_text(value: Any) -> Any:
+    """The text of an integer or a UUID; any other value as it is."""
+    return str(value) if isinstance(value, int | UUID) and not isinstance(value, bool) else value
+
+
+def name_text(value: Name | None) -> str | None:
+    given = value if isinstance(value, str) else id_as_text(value)
+    if given is not None and not isinstance(given, str):
+        raise wrong_type(value, "a string", "a str, an int or a UUID")
+    return text(given)
+
+
+def name_texts(values: Iterable[Name | None] | None) -> Argument:
+    return None if values is None else array(map(name_text, checked_iterable(values)))
+
+
+def with_tenant(tags: Iterable[str] | None, tenant: Name | None) -> Iterable[str] | None:
     """The tags, and the one that stands for the tenant if there is one."""
     if tenant is None:
         return tags
     given = [] if tags is None else list(checked_iterable(tags))
     with argument("tenant"):
-        own = _tenants.tag_of(required_text(tenant))
+        own = _tenants.tag_of(str(name_text(tenant)))
         for tag in given:
             if isinstance(tag, str) and tag.startswith(_tenants.PREFIX) and tag != own:
                 raise ValueError(
@@ -381,8 +400,8 @@ _IN_AN_OBJECT: Mapping[str, Any] = {
     "text": text,
     "queue": text,
     "job_type": text,
-    "singleton_key": text,
-    "dedup_id": text,
+    "singleton_key": name_text,
+    "dedup_id": name_text,
     "on_duplicate": text,
     "on_failed": text,
     "worker_id": text,
@@ -409,8 +428,9 @@ _IN_AN_OBJECT: Mapping[str, Any] = {
 }
 
 
-def _text_or_json(value: Any) -> Any:
-    return value if isinstance(value, int | float | list | tuple | dict) else text(value)
+def _or_json(convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Also accepts the other JSON values."""
+    return lambda v: v if isinstance(v, int | float | list | tuple | dict) else convert(v)
 
 
 def _or_literal(convert: Callable[[Any], Any], pattern: str) -> Callable[[Any], Any]:
@@ -419,10 +439,11 @@ def _or_literal(convert: Callable[[Any], Any], pattern: str) -> Callable[[Any], 
     return lambda value: value if isinstance(value, str) and matches(value) else convert(value)
 
 
-# enqueue_jobs converts these on the server, such as the key 7 to "7". Filters convert nothing.
+# enqueue_jobs converts these on the server, such as the key 7 to "7".
 _IN_A_JOB: Mapping[str, Any] = {
     **_IN_AN_OBJECT,
-    **dict.fromkeys(["singleton_key", "job_type", "dedup_id"], _text_or_json),
+    **dict.fromkeys(["singleton_key", "dedup_id"], _or_json(name_text)),
+    "job_type": _or_json(text),
     **dict.fromkeys(["priority", "max_attempts"], _or_literal(_number, r"[-+]?\d+")),
     "retry_backoff": _or_literal(_switch, "t(rue)?|f(alse)?|y(es)?|no?|on|off|1|0"),
     "tags": _list_of(lambda tag: tag if isinstance(tag, int | float | dict) else text(tag)),
@@ -464,7 +485,7 @@ def _item(value: str | None) -> str:
 
 _OPTIONS: Mapping[str, Any] = {
     "priority": integer,
-    "singleton_key": text,
+    "singleton_key": name_text,
     "tags": texts,
     "run_at": instant,
     "delay": interval,
@@ -473,7 +494,7 @@ _OPTIONS: Mapping[str, Any] = {
     "retry_backoff": boolean,
     "backoff_schedule": intervals,
     "keys_if_undelivered": key_paths,
-    "dedup_id": text,
+    "dedup_id": name_text,
     "on_duplicate": text,
     "headers": header_texts,
     "after": integers,

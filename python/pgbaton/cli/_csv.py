@@ -12,7 +12,7 @@ from itertools import chain, pairwise
 from typing import NamedTuple
 
 from pgbaton._util.encoding import TextReader
-from pgbaton.cli._records import MAX_RECORD, TOO_LARGE, bad_line, lines_of, names_like
+from pgbaton.cli._records import MAX_RECORD, TOO_LARGE, bad_line, has_any, lines_of, names_like
 from pgbaton.cli._text import one_line
 
 DELIMITERS = ",;\t|"
@@ -50,7 +50,8 @@ class Layout:
 
     delimiter: str | None = None
     header_line: int | None = None
-    key_column: str | None = None
+    columns: tuple[str, ...] = ()
+    """Those that the header must have."""
     quotes: bool | None = None
     """Whether quotes enclose cells. None: they do, unless that would swallow rows of a TSV file."""
     usual_delimiter: str = ","
@@ -66,13 +67,13 @@ def csv_rows(
     first, sample, declared = _sample(lines, layout.header_line or 1)
     delimiter = layout.delimiter or declared or _delimiter(sample, first, layout)
     if found := _sample_rows(sample, first, delimiter, layout.quotes):
-        start = found[0] if layout.header_line else _header(found, layout.key_column)
+        start = found[0] if layout.header_line else _header(found, layout.columns)
         sample, first = sample[start.line - first :], start.line
     is_spaced = bool(found) and 0 < sample[0].count(delimiter) == sample[0].count(f"{delimiter} ")
     rows = _rows(chain(sample, lines), first, delimiter, is_spaced, layout.quotes)
     if (header := next(rows, None)) is None:
         return
-    names = _column_names(header, layout.key_column)
+    names = _column_names(header, layout.columns)
     note(f"columns from line {header.line:,}: {one_line(', '.join(filter(None, names)), 200)}")
     for row in rows if layout.header_line or len(names) == 1 else _only_data(rows, header):
         if len(names) > 1 and names[0] in row.cells[0] and row.names == names:
@@ -190,16 +191,16 @@ def _delimiter(sample: list[str], first: int, layout: Layout) -> str:
     return best[0] if best else layout.usual_delimiter
 
 
-def _header(rows: list[Row], key_column: str | None) -> Row:
+def _header(rows: list[Row], columns: tuple[str, ...]) -> Row:
     """The first row that is not a title. Skipping rows needs evidence that they are not data."""
     widest = max(row.filled for row in rows)
     place = next(
         n for n, row in enumerate(rows) if row.filled == widest or not _is_title(rows, n, widest)
     )
     if widest == 1:
-        place = next((n for n, row in enumerate(rows[:5]) if names_like(key_column, row.names)), 0)
+        place = next((n for n, row in enumerate(rows[:5]) if has_any(columns, row.names)), 0)
     header, below = rows[place], rows[place + 1 :]
-    if names_like(key_column, header.names):
+    if has_any(columns, header.names):
         return header
     gaps = [b.line - a.line > 1 for a, b in pairwise(rows)]
     if header.has_values:
@@ -231,17 +232,18 @@ def _may_have_title(rows: list[Row], gaps: list[bool]) -> bool:
     return (any(gaps[:3]) and not all(gaps)) or all(row.has_values for row in rows[2:])
 
 
-def _column_names(header: Row, key_column: str | None) -> list[str]:
+def _column_names(header: Row, columns: tuple[str, ...]) -> list[str]:
     names = header.names
     for name, count in Counter(filter(None, names)).items():
         if count > 1:
             raise bad_line(header.line, f"{count} columns are named {one_line(name)!r}")
-    keys = names_like(key_column, names)
-    if len(keys) > 1:
-        raise bad_line(header.line, f"the column {key_column!r} may be {keys[0]!r} or {keys[1]!r}")
-    if key_column is not None and not keys:
-        known = one_line(", ".join(names), 200)
-        raise bad_line(header.line, f"no column is named {key_column!r}; the header has {known}")
+    for column in columns:
+        like = names_like(column, names)
+        if len(like) > 1:
+            raise bad_line(header.line, f"the column {column!r} may be {like[0]!r} or {like[1]!r}")
+        if not like:
+            known = one_line(", ".join(names), 200)
+            raise bad_line(header.line, f"no column is named {column!r}; the header has {known}")
     return names
 
 

@@ -83,6 +83,14 @@ def enqueue(
     tenant: Annotated[
         str | None, typer.Option(help="Whose job it is, in a queue whose tenants take turns.")
     ] = None,
+    tenant_field: Annotated[
+        str | None,
+        typer.Option(
+            "--tenant-field",
+            "--tenant-column",
+            help="The tenant of each job is this field of its payload.",
+        ),
+    ] = None,
     priority: Annotated[int | None, typer.Option(help="Larger runs first.")] = None,
     job_type: Annotated[
         str | None, typer.Option("--type", "--job-type", help="Job type, for workers to filter by.")
@@ -153,6 +161,8 @@ def enqueue(
         raise typer.BadParameter("--jobs, --format, --delimiter and --header-line need --file")
     if path is None and quotes is not None:
         raise typer.BadParameter("--quotes and --no-quotes need --file")
+    if tenant is not None and tenant_field is not None:
+        raise typer.BadParameter("pass either --tenant or --tenant-field")
     if skip_duplicates and replace_duplicates:
         raise typer.BadParameter("--skip-duplicates cannot be combined with --replace-duplicates")
     on_duplicate = "replace" if replace_duplicates else "skip" if skip_duplicates else None
@@ -174,22 +184,25 @@ def enqueue(
         "max_wait": max_wait,
     }
     options = {name: value for name, value in given.items() if value is not None}
+    named = {"singleton_key": key_field, "tenant": tenant_field}
+    fields = {option: field for option, field in named.items() if field is not None}
     if path is None:
         body = JsonText("{}") if payload is None else read_json(payload, encoding=encoding)
-        job = _with_key({"payload": body, **options}, key_field)
+        job = _with_fields({"payload": body, **options}, fields)
         with client_of(dsn) as client:
             job_id = client.enqueue_job(queue, **job)
             print_answer({"job_id": job_id}, job_id, as_json)
-            if tenant is not None:
+            if "tenant" in job:
                 note_if_ignored(client, queue)
         return
 
     def job_of(text: str) -> NewJob:
         job = job_arguments(text) if jobs else {"payload": parse(text, "payload")}
-        return cast(NewJob, _with_key({**options, **job}, key_field))
+        return cast(NewJob, _with_fields({**options, **job}, fields))
 
     usual = "\t" if path.lower().endswith(".tsv") else ","
-    layout = Layout(_delimiter(delimiter), header_line, None if jobs else key_field, quotes, usual)
+    columns = () if jobs else tuple(fields.values())
+    layout = Layout(_delimiter(delimiter), header_line, columns, quotes, usual)
     total = None if path == "-" else Path(path).stat().st_size or None
     with open_text(path, encoding, " or pass --encoding, such as cp1252") as reader:
         format = format or (format_of(path, reader.head) if lines is None else Format.JSONL)
@@ -214,7 +227,9 @@ def _headers(given: list[str] | None) -> dict[str, str] | None:
     return {name: value for name, _, value in pairs}
 
 
-def _with_key(job: dict[str, Any], field: str | None) -> dict[str, Any]:
-    if field is None:
+def _with_fields(job: dict[str, Any], fields: dict[str, str]) -> dict[str, Any]:
+    """Adds the options that come from fields of the payload, unless the job has them."""
+    if not fields:
         return job
-    return {"singleton_key": field_text(job.get("payload", "{}"), field), **job}
+    payload = job.get("payload", "{}")
+    return {**{option: field_text(payload, field) for option, field in fields.items()}, **job}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import wraps
 from typing import Annotated, Any, ParamSpec, cast, get_type_hints
 
@@ -11,8 +11,9 @@ import psycopg
 import typer
 
 from pgbaton._connection.loss import is_connection_lost
-from pgbaton._serde.arguments import JobSearch
+from pgbaton._serde.arguments import JobSearch, with_tenant
 from pgbaton._serde.json_text import JsonText, write
+from pgbaton._tenants import DEFAULT_TENANT
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._io import confirm, instant, print_done, progress
 from pgbaton.cli._payload import parse
@@ -43,6 +44,7 @@ def _options(
     key: Annotated[
         str | None, typer.Option("--key", "--singleton-key", help="Of this singleton_key.")
     ] = None,
+    tenant: Annotated[str | None, typer.Option(help="Of this tenant.")] = None,
     worker: Annotated[str | None, typer.Option(help="Claimed last by this worker.")] = None,
     error: Annotated[str | None, typer.Option(help="Whose last error contains this.")] = None,
     cause: Annotated[
@@ -74,7 +76,7 @@ def _options(
         "queue": queue,
         "states": state or None,
         "job_type": job_type,
-        "tags": tag or None,
+        "tags": _tags(tag or None, tenant),
         "singleton_key": key,
         "worker_id": worker,
         "error": error,
@@ -88,6 +90,15 @@ def _options(
         "ended_before": instant(ended_before),
     }
     return cast(JobSearch, {name: value for name, value in wanted.items() if value is not None})
+
+
+def _tags(tags: list[str] | None, tenant: str | None) -> Iterable[str] | None:
+    if tenant == DEFAULT_TENANT:
+        say("note: --tenant default does not find the jobs that name no tenant", "yellow")
+    try:
+        return with_tenant(tags, tenant)
+    except ValueError as error:
+        raise typer.BadParameter(str(error)) from error
 
 
 def filtered(command: Callable[..., None]) -> Callable[..., None]:

@@ -19,7 +19,7 @@ from pgbaton.cli._csv import Layout, csv_rows
 from pgbaton.cli._errors import say
 from pgbaton.cli._io import instant
 from pgbaton.cli._payload import line_error, parse, parse_object
-from pgbaton.cli._records import Record, bad_line, json_array, json_lines, names_like
+from pgbaton.cli._records import Record, bad_line, has_any, json_array, json_lines
 from pgbaton.cli._text import one_line
 
 
@@ -64,10 +64,10 @@ def records(reader: TextReader, format: Format, layout: Layout, are_jobs: bool) 
         return _noting_an_array(json_lines(reader))
     if are_jobs or not reader.head.lstrip().startswith("{"):
         return json_array(reader)
-    return _refusing_a_wrapper(json_array(reader), layout.key_column)
+    return _refusing_a_wrapper(json_array(reader), layout.columns)
 
 
-def _refusing_a_wrapper(objects: Iterator[Record], key_field: str | None) -> Iterator[Record]:
+def _refusing_a_wrapper(objects: Iterator[Record], fields: tuple[str, ...]) -> Iterator[Record]:
     """Rejects a single object around a list of objects: it could mean one job or many."""
     first = list(islice(objects, 2))
     if len(first) == 1:
@@ -77,7 +77,7 @@ def _refusing_a_wrapper(objects: Iterator[Record], key_field: str | None) -> Ite
         except typer.BadParameter as error:
             raise line_error(number, error) from error
         name = next((name for name, value in members.items() if _OBJECTS.match(value)), None)
-        if name is not None and not names_like(key_field, members):
+        if name is not None and not has_any(fields, members):
             raise bad_line(
                 number,
                 f"this is one object with an array in its field {one_line(name)!r}. For a job per"

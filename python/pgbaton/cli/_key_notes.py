@@ -16,27 +16,29 @@ SAMPLE = 100
 """How many recent jobs are read for a note."""
 
 
-class FileKeys:
-    """Statistics about the keys of a file, in constant memory."""
+class FileNames:
+    """Statistics about the keys or the tenants of a file, in constant memory."""
 
-    def __init__(self) -> None:
-        self.has_keys = False
+    def __init__(self, what: str, consequence: str) -> None:
+        self.has_any = False
+        self._what = what
+        self._consequence = consequence
         self._spaced = 0
         self._first = (0, "")
 
-    def add(self, line: int, key: object) -> None:
-        self.has_keys |= key is not None
-        if isinstance(key, str) and key != key.strip():
-            self._first = self._first if self._spaced else (line, key)
+    def add(self, line: int, name: object) -> None:
+        self.has_any |= name is not None
+        if isinstance(name, str) and name != name.strip():
+            self._first = self._first if self._spaced else (line, name)
             self._spaced += 1
 
     def notes(self) -> Iterator[str]:
         if self._spaced:
-            line, key = self._first
-            more = f" ({self._spaced:,} jobs have such keys)" if self._spaced > 1 else ""
+            (line, name), what = self._first, self._what
+            more = f" ({self._spaced:,} jobs have such {what}s)" if self._spaced > 1 else ""
             yield (
-                f"line {line:,}: the key has spaces around it, so it is not ordered with the key"
-                f" {one_line(key.strip())!r}{more}; remove the spaces if they are the same"
+                f"line {line:,}: the {what} has spaces around it, so it {self._consequence} the"
+                f" {what} {one_line(name.strip())!r}{more}; remove the spaces if they are the same"
             )
 
 

@@ -20,7 +20,7 @@ from pgbaton._util.text import printable_json, sentence
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._hints import hint_of
 from pgbaton.cli._io import TextClient, progress
-from pgbaton.cli._key_notes import FileKeys
+from pgbaton.cli._key_notes import FileNames
 from pgbaton.cli._payload import line_error
 from pgbaton.cli._records import Record
 from pgbaton.client import Client
@@ -85,7 +85,8 @@ def load(
 ) -> None:
     """Prints the outcomes after the commit; until then they are kept in a temporary file."""
     counts: Counter[str] = Counter()
-    keys, has_tenants = FileKeys(), False
+    keys = FileNames("key", "is not ordered with")
+    tenants = FileNames("tenant", "shares no turn, limit or pause with")
     with SpooledTemporaryFile(BATCH_SIZE, "w+", encoding="utf-8") as output:
         with psycopg.connect(dsn, client_encoding="UTF8", prepare_threshold=None) as connection:
             connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
@@ -97,12 +98,12 @@ def load(
                     counts.update(one.outcome for one in done)
                     for entry in batch:
                         keys.add(entry.line, entry.job.get("singleton_key"))
-                        has_tenants |= entry.job.get("tenant") is not None
+                        tenants.add(entry.line, entry.job.get("tenant"))
                     bar.update(task, completed=position())
-                notes = list(keys.notes())
-                if keys.has_keys and ignored_keys.are_ignored(connection, queue):
+                notes = [*keys.notes(), *tenants.notes()]
+                if keys.has_any and ignored_keys.are_ignored(connection, queue):
                     notes.append(ignored_keys.warning(queue))
-                if has_tenants and ignored_tenants.are_ignored(connection, queue):
+                if tenants.has_any and ignored_tenants.are_ignored(connection, queue):
                     notes.append(ignored_tenants.warning(queue))
                 if as_json:
                     output.write("\n]\n" if counts else "[]\n")

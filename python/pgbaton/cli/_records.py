@@ -31,13 +31,15 @@ def bad_line(number: int, cause: str) -> ValueError:
     return ValueError(f"line {number:,}: {cause}")
 
 
-def names_like(wanted: str | None, names: Collection[str]) -> list[str]:
+def names_like(wanted: str, names: Collection[str]) -> list[str]:
     """The name itself if it is there, else those that differ from it only in letter case."""
-    if wanted is None:
-        return []
     if wanted in names:
         return [wanted]
     return [name for name in names if name.casefold() == wanted.casefold()]
+
+
+def has_any(wanted: Collection[str], names: Collection[str]) -> bool:
+    return any(names_like(one, names) for one in wanted)
 
 
 def lines_of(reader: TextReader) -> Iterator[str]:

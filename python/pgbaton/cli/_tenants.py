@@ -2,15 +2,28 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import suppress
 from types import SimpleNamespace
 from typing import Annotated
 
+import psycopg
 import typer
 
 from pgbaton._util.text import printable
 from pgbaton.cli._errors import say
-from pgbaton.cli._io import AsJson, Dsn, Queue, print_done, print_json, print_rows, transaction_of
+from pgbaton.cli._io import (
+    AsJson,
+    Dsn,
+    Queue,
+    client_of,
+    print_done,
+    print_json,
+    print_rows,
+    transaction_of,
+)
 from pgbaton.cli._text import duration, when
+from pgbaton.errors import NotPermitted
 from pgbaton.models import TenantInfo, TenantMode
 
 COLUMNS = ["name", "backlog", "ready", "running", "limits", "held_by", "until"]
@@ -64,6 +77,7 @@ def tenants(
     if has_limits and clear_limits:
         raise typer.BadParameter("pass either limits or --clear-limits")
     done = []
+    before = _limits_in_force(dsn, queue, tenant) if has_limits and tenant is not None else None
     with transaction_of(dsn) as client:
         if enabled is not None:
             client.set_tenant_mode(queue, enabled)
@@ -84,10 +98,37 @@ def tenants(
     if done:
         sentence = printable(f"queue {queue}: {', '.join(done)}")
         print_done({"queue": queue, "tenant": tenant}, sentence, as_json)
+        for note in _lifted(before, max_running, rate_count):
+            say(printable(f"note: tenant {tenant} {note}"), "yellow")
     elif as_json:
         print_json({"mode": mode, "tenants": rows})
     else:
         _print(mode, rows, limit)
+
+
+def _limits_in_force(dsn: str, queue: str, tenant: str) -> TenantInfo | TenantMode | None:
+    """None if the role may change the limits but not read them."""
+    with client_of(dsn) as client, suppress(NotPermitted, psycopg.errors.InsufficientPrivilege):
+        return next(iter(client.list_tenants(queue, tenant=tenant)), client.get_tenant_mode(queue))
+    return None
+
+
+def _lifted(
+    before: TenantInfo | TenantMode | None, max_running: int | None, rate_count: int | None
+) -> Iterator[str]:
+    """A sentence for each limit that a tenant had, and that its new limits leave out."""
+    why = "because its own limits replace the default and its earlier ones as a whole"
+    if before is not None and before.max_running and max_running is None:
+        yield (
+            f"is no longer limited to {before.max_running:,} running jobs, {why};"
+            f" to keep that, repeat the command with --max-running {before.max_running}"
+        )
+    if before is not None and before.rate_count and rate_count is None:
+        yield (
+            f"is no longer limited to {before.rate_count:,} starts in"
+            f" {duration(before.rate_interval)}, {why}; to keep that, repeat the command with"
+            " --rate and --per"
+        )
 
 
 def _print(mode: TenantMode, rows: list[TenantInfo], limit: int) -> None:

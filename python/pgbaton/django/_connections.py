@@ -16,6 +16,7 @@ from pgbaton._client.drivers import combined
 from pgbaton._connection.policy import Dsn, WithRole
 from pgbaton._serde.codec import Encode
 from pgbaton.client import Client
+from pgbaton.django._lazy_queues import MIGRATING, MigrationClient
 from pgbaton.errors import IncompatibleServer
 from pgbaton.models import ClaimedJob
 
@@ -39,6 +40,8 @@ def client(using: str = DEFAULT_DB_ALIAS, *, encode: Encode | None = None) -> Cl
     """
     if problem := problem_of(using):
         raise ImproperlyConfigured(problem)
+    if using in MIGRATING:
+        return MigrationClient(ThreadsConnection(using), encode, MIGRATING[using])
     return Client(pool=ThreadsConnection(using), encode=encode)
 
 

@@ -10,14 +10,21 @@ from django.db import DEFAULT_DB_ALIAS, connections, router
 from django.utils.module_loading import import_string
 
 from pgbaton import install
-from pgbaton.client import Client
 from pgbaton.django._connections import client, problem_of
+from pgbaton.django._lazy_queues import MIGRATING, create_missing
 
 BACKEND = "pgbaton.django.tasks.PgbatonBackend"
 
 
+def create_queues_on_use(using: str) -> None:
+    """Until `create_missing_queues`, clients create a missing queue when they use it."""
+    if router.allow_migrate(using, "pgbaton"):
+        MIGRATING[using] = queues_of(using)
+
+
 def create_missing_queues(using: str) -> None:
     """Creates missing queues and leaves existing ones unchanged."""
+    MIGRATING.pop(using, None)
     wanted = queues_of(using)
     if not wanted or problem_of(using) or not router.allow_migrate(using, "pgbaton"):
         return
@@ -25,20 +32,7 @@ def create_missing_queues(using: str) -> None:
     wrapper.ensure_connection()
     if install.installed(wrapper.connection) is None:  # migrated backwards, or faked
         return
-    ours = client(using)
-    there = {queue.queue for queue in ours.list_queues()}
-    for name, options in wanted.items():
-        if name not in there:
-            create(ours, name, options)
-
-
-def create(client: Client, name: str, options: Mapping[str, Any]) -> None:
-    given = dict(options)
-    if given.get("policy") == "fifo":
-        del given["policy"]
-        client.create_fifo_queue(name, **given)
-    else:
-        client.create_queue(name, **given)
+    create_missing(client(using), wanted)
 
 
 def queues_of(using: str) -> dict[str, Mapping[str, Any]]:

@@ -33,10 +33,12 @@ def register_checks() -> None:
 
 
 def upgrade(using: str, plan: Any = None, verbosity: int = 1, **options: Any) -> None:
-    """Before `migrate`, so that the application's migrations can use new functions."""
+    """Before `migrate`, so that the application's migrations can use new functions and queues."""
     from pgbaton.django._migrating import upgrade_installed
+    from pgbaton.django._queues import create_queues_on_use
 
     upgrade_installed(using, plan, verbosity, options.get("stdout") or sys.stdout)
+    create_queues_on_use(using)
 
 
 def create_queues(sender: AppConfig, using: str, plan: Any = None, **_: Any) -> None:

@@ -22,11 +22,13 @@ from pgbaton._runtime.handlers.hooks import Failure
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import Cancelled, Fail, Snooze
 from pgbaton._serde.arguments import (
+    Name,
     SingleJob,
     argument,
     check_duration,
     check_function,
     checked_iterable,
+    id_as_text,
     result_value,
     with_tenant,
 )
@@ -55,7 +57,7 @@ __all__ = ["PgbatonBackend", "PgbatonTask", "task"]
 
 P = ParamSpec("P")
 R = TypeVar("R")
-Key = str | Callable[..., Any]
+Key = Name | Callable[..., Any]
 
 log = logging.getLogger("pgbaton.django")
 
@@ -81,20 +83,20 @@ class PgbatonTask(TaskOf[P, R]):
     """A Django task with pgbaton's options, which other backends ignore.
 
     Args:
-        singleton_key (str | Callable): the ordering key in a FIFO queue: a string, or a function of
+        singleton_key (Name | Callable): the ordering key in a FIFO queue: a name, or a function of
             the task arguments that it names. Default none.
         tags (tuple[str, ...]): workers can filter by them; default none.
-        dedup_id (str | Callable): an id of your own, so that the call may be repeated, or a
+        dedup_id (Name | Callable): an id of your own, so that the call may be repeated, or a
             function of those arguments that it names; default none.
         on_duplicate (str): error, skip for the earlier job, or replace to take its place; default
             error.
         max_attempts (int): maximum attempts; default the queue's.
-        task_dedup_id (str | Callable): like dedup_id, which all tasks of a queue share, but scoped
+        task_dedup_id (Name | Callable): like dedup_id, which all tasks of a queue share, but scoped
             to this task; default none.
         timeout (timedelta): how long an attempt may run; default the worker's.
         schedule (str | timedelta | Schedule | list[Schedule]): when workers enqueue it; default
             never.
-        tenant (str | Callable): whose job it is, given like singleton_key; default none.
+        tenant (Name | Callable): whose job it is, given like singleton_key; default none.
     """
 
     singleton_key: Key | None = None
@@ -111,10 +113,10 @@ class PgbatonTask(TaskOf[P, R]):
         """Validates the options now instead of at the first enqueue."""
         super().__post_init__()
         for option in ("singleton_key", "dedup_id", "task_dedup_id", "tenant"):
-            key = getattr(self, option)
+            key = id_as_text(getattr(self, option))
             if key is not None and not isinstance(key, str):
                 with argument(option):
-                    check_function(key, "a str, or one of the arguments")
+                    check_function(key, "a str, an int, a UUID, or one of the arguments")
                 names_for(key, signature_of(self.func).parameters, f"the {option} of {self.name}")
         with argument("timeout"):
             check_duration(self.timeout)
@@ -238,7 +240,7 @@ def task(
         queue_name (str): the destination queue; default `default`.
         backend (str): alias in the setting TASKS; default `default`.
         takes_context (bool): whether it is given a TaskContext first, as `context`.
-        singleton_key (str | Callable): the ordering key in a FIFO queue: a string, or a function of
+        singleton_key (Name | Callable): the ordering key in a FIFO queue: a name, or a function of
             the task arguments that it names, as in `lambda order_id: order_id`.
         tags (Iterable[str]): workers can filter by them; default none.
         dedup_id (Callable): computes an id from the task arguments that it names; a second call
@@ -246,12 +248,12 @@ def task(
         on_duplicate (str): how to handle such a second call: error, skip for the earlier job, or
             replace to take its place; default error.
         max_attempts (int): maximum attempts; default the queue's.
-        task_dedup_id (str | Callable): like dedup_id, which all tasks of a queue share, but scoped
+        task_dedup_id (Name | Callable): like dedup_id, which all tasks of a queue share, but scoped
             to this task; default none.
         timeout (timedelta): how long an attempt may run; default the worker's.
         schedule (str | timedelta | Schedule | list[Schedule]): when workers enqueue it; default
             never.
-        tenant (str | Callable): whose job it is, given like singleton_key; default none.
+        tenant (Name | Callable): whose job it is, given like singleton_key; default none.
 
     Returns:
         PgbatonTask: the task.
@@ -320,7 +322,7 @@ class PgbatonBackend(BaseTaskBackend):
         id = client(self.database).enqueue_job(task.queue_name, **job)
         object.__setattr__(result, "id", str(id))
         if dedup_id := job.get("dedup_id"):
-            _warn_of_collision(self.alias, id, dedup_id, task.module_path)
+            _warn_of_collision(self.alias, id, str(dedup_id), task.module_path)
         task_enqueued.send(type(self), task_result=result)
         return result
 
@@ -535,8 +537,8 @@ def job_of(task: Task[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any])
 def made_by(
     option: str, task: Task[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]
 ) -> str | None:
-    """Returns a string unchanged, or calls a function with the arguments that it names."""
-    key = getattr(task, option)
+    """Returns a name as text, or calls a function with the arguments that it names."""
+    key = id_as_text(getattr(task, option))
     if key is None or isinstance(key, str):
         return key
     context = [None] if task.takes_context else []

@@ -7,12 +7,14 @@ from collections.abc import Mapping, Sequence
 from difflib import ndiff
 from typing import Any
 
+from pgbaton._serde.arguments import id_as_text
 from pgbaton.models import JobInfo
 from pgbaton.tasks import Task
 from pgbaton.testing._target import Target
 
 What = Task[..., Any] | str | None
 MAX_SHOWN = 20
+NAMES = ("singleton_key", "dedup_id", "tenant")
 
 
 async def jobs(target: Target, what: What) -> list[JobInfo]:
@@ -43,6 +45,7 @@ def expectation(what: What, payload: Any, fields: Mapping[str, Any]) -> dict[str
     known = [*JobInfo.__dataclass_fields__, "tenant"]
     if unknown := [name for name in fields if name not in known]:
         raise TypeError(f"JobInfo has no field {', '.join(unknown)}: it has {', '.join(known)}")
+    fields = {name: id_as_text(v) if name in NAMES else v for name, v in fields.items()}
     if payload is ...:
         return dict(fields)
     if isinstance(what, Task):

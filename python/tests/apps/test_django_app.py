@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import sys
 from typing import Any
@@ -9,7 +10,10 @@ from uuid import UUID
 
 import psycopg
 import pytest
+from psycopg.conninfo import conninfo_to_dict
 
+from pgbaton import Client, UnknownQueue
+from pgbaton._assemble import source_root
 from pgbaton.install import install, installed, version
 
 pytestmark = pytest.mark.slow
@@ -23,8 +27,6 @@ def connection_to(dsn: str) -> Any:
     from django.db import connections
 
     site_database = connections["default"].settings_dict
-    from psycopg.conninfo import conninfo_to_dict
-
     connections.settings["other"] = {**site_database, "NAME": conninfo_to_dict(dsn)["dbname"]}
     return connections["other"]
 
@@ -108,6 +110,74 @@ def test_a_database_router_can_prevent_installation(other: Any) -> None:
         call_command("migrate", database="other", verbosity=0)
     other.ensure_connection()
     assert installed(other.connection) is None
+
+
+OWN_QUEUE = """
+from django.db import migrations
+from pgbaton.django import client
+
+
+def create(apps, schema_editor):
+    client().create_queue("own", max_attempts=7)
+    client().update_queue("own", description="configured")
+
+
+class Migration(migrations.Migration):
+    dependencies = [("shop", "0001_events")]
+    operations = [migrations.RunPython(create)]
+"""
+
+
+@pytest.mark.parametrize("is_installed", [False, True])
+def test_the_migration_of_the_manual_finds_its_queue(empty_dsn, tmp_path, is_installed):
+    page = (source_root() / "docs" / "django.md").read_text("utf-8")
+    [migration] = re.findall(
+        r"```python\n(from django.db import migrations.*?)```", page, re.DOTALL
+    )
+    options = conninfo_to_dict(empty_dsn)
+    database = {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname")}
+    backend = {
+        "BACKEND": "pgbaton.django.tasks.PgbatonBackend",
+        "QUEUES": ["unused", "own", "parcels"],
+        "OPTIONS": {"queues": {"parcels": {"policy": "fifo", "max_attempts": 5}}},
+    }
+    (folder := tmp_path / "shop" / "migrations").mkdir(parents=True)
+    (folder / "__init__.py").touch()
+    (folder.parent / "__init__.py").touch()
+    (folder / "0001_events.py").write_text(migration)
+    (folder / "0002_own.py").write_text(OWN_QUEUE)
+    (tmp_path / "settings.py").write_text(
+        "INSTALLED_APPS = ['pgbaton.django', 'shop']\n"
+        f"DATABASES = {{'default': {database | {'OPTIONS': options}}}}\n"
+        f"TASKS = {{'default': {backend}}}\n"
+    )
+    if is_installed:
+        install(empty_dsn)
+    command = [sys.executable, "-m", "django", "migrate", "--settings", "settings"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    with Client(empty_dsn) as client:
+        queues = {queue.queue: queue for queue in client.list_queues()}
+        mode = client.get_tenant_mode("parcels")
+        [limits] = client.list_queue_limits()
+    assert queues.keys() == {"unused", "own", "parcels"}
+    assert (queues["parcels"].policy, queues["parcels"].max_attempts) == ("fifo", 5)
+    assert (queues["own"].max_attempts, queues["own"].description) == (7, "configured")
+    assert (mode.has_tenants, mode.max_running, limits.max_running) == (True, 5, 50)
+
+
+def test_after_migrate_a_client_creates_no_queue(other):
+    from django.core.management import call_command
+    from django.test import override_settings
+
+    from pgbaton.django import client
+
+    backend = {"BACKEND": "pgbaton.django.tasks.PgbatonBackend", "OPTIONS": {"database": "other"}}
+    with override_settings(TASKS={"default": backend}):
+        call_command("migrate", database="other", verbosity=0)
+        client("other").drop_queue("default")
+        with pytest.raises(UnknownQueue):
+            client("other").set_tenant_mode("default")
 
 
 def test_models_need_no_new_migration(site: str) -> None:

@@ -52,6 +52,20 @@ def test_a_task_names_its_tenant(shop: Shop) -> None:
     assert [job.tags for job in jobs] == [["tenant:2", "x"], ["tenant:acme", "x"]]
 
 
+@pytest.mark.parametrize("name", [0, UUID(int=7)], ids=["int", "uuid"])
+def test_an_id_is_a_name(shop, name):
+    from shop.tasks import add
+
+    from pgbaton.django.testing import assert_task_enqueued
+
+    result = add.using(tenant=name, singleton_key=name, dedup_id=name).enqueue(2)
+    client = Client(connection=shop)
+    job = client.get_job(int(result.id))
+    assert job.tenant == job.singleton_key == str(name)
+    assert client.job_id_of("default", str(name)) == job.id
+    assert_task_enqueued(add, tenant=name, singleton_key=name)
+
+
 def test_enqueue_without_blocking(shop: Shop) -> None:
     from shop.tasks import add_async
 
@@ -377,7 +391,7 @@ def test_values_accepted_as_keys_and_dedup_ids(
 @pytest.mark.parametrize(
     ("key", "said"),
     [
-        (5, ": 5 is not a function: pass a str, or one of the arguments"),
+        (1.5, ": 1.5 is not a function: pass a str, an int, a UUID, or one of the arguments"),
         (lambda nobody: nobody, r" of remind is made of \['nobody'\], which it does not take"),
     ],
 )

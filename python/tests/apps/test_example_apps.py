@@ -317,6 +317,8 @@ def test_the_pages_show_the_examples(page: str) -> None:
     shown = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
     if page == "testing.md":
         del shown[0]  # a file of its own, which pages/test_guide_programs.py runs
+    if page == "django.md":
+        shown = [part for part in shown if "RunPython" not in part]  # test_django_app.py runs it
     assert shown
     files = [*EXAMPLES.glob("*_app.py"), *SHOP.rglob("*.py")]
     sources = "\n".join(without_indents(file.read_text()) for file in files)

@@ -64,6 +64,67 @@ def test_a_bad_name_is_refused_with_its_line(run, client):
     assert re.search("line 2: .*tenant: the name", refused.stderr)
 
 
+def test_own_limits_say_which_limit_they_lift(run, client):
+    rate = ("--rate", 60, "--per", "1 minute")
+    run.out(*TENANTS, "--on", "--max-running", 5)
+    assert "no longer limited to 5 running jobs" in run(*TENANTS, "a", *rate).stderr
+    assert "no longer limited to 60 starts in 1m" in run(*TENANTS, "a", "--max-running", 2).stderr
+    assert "--max-running 2" in run(*TENANTS, "a", *rate).stderr
+    assert "no longer" not in run(*TENANTS, "a", *rate).stderr
+    assert "no longer" not in run(*TENANTS, "b", "--max-running", 9, *rate).stderr
+
+
+@pytest.mark.parametrize(
+    ("format", "text"),
+    [
+        ("csv", "Orders\n\nShop,order\nacme,1\n7,2\n"),
+        ("jsonl", '{"shop": "acme", "order": 1}\n{"shop": 7, "order": 2}'),
+    ],
+)
+def test_a_field_names_the_tenant_and_a_filter_finds_it(run, client, format, text):
+    client.set_tenant_mode("mail")
+    fields = ("--tenant-field", "shop", "--key-field", "order")
+    ids = run.out("enqueue", "mail", "--file", "-", "--format", format, *fields, input=text).split()
+    ids += run.out("enqueue", "mail", '{"shop": 7, "order": 3}', *fields).split()
+    jobs = [client.get_job(int(job)) for job in ids]
+    assert [(job.tenant, job.singleton_key) for job in jobs] == [
+        ("acme", "1"),
+        ("7", "2"),
+        ("7", "3"),
+    ]
+    assert [job["id"] for job in run.json("job", "list", "--tenant", "acme")["jobs"]] == [
+        jobs[0].id
+    ]
+    assert run.json("job", "list", "--tenant", "7", "--tag", "other")["jobs"] == []
+    assert "name no tenant" in run("job", "list", "--tenant", "default").stderr
+    assert "0 bytes" in run("job", "list", "--tenant", "").stderr
+
+
+@pytest.mark.parametrize(
+    ("words", "text", "said"),
+    [
+        (["--format", "csv"], "name,order\na,1\n", "line 1: no column is named 'shop'"),
+        (["--format", "csv"], "shop,order\na,1\n,2\n", "line 3: tenant: the name '' has 0 bytes"),
+        ([], '{"shop": "a"}\n{"shop": null}', "line 2: a payload has no field 'shop'"),
+        (["--tenant", "a"], "{}", "either --tenant or --tenant-field"),
+    ],
+)
+def test_a_record_without_its_tenant_is_refused(run, client, words, text, said):
+    refused = run("enqueue", "mail", "--file", "-", "--tenant-field", "shop", *words, input=text)
+    assert said in refused.stderr
+    assert client.find_jobs({"queue": "mail"}).job_ids == []
+
+
+@pytest.mark.parametrize("way", [["--jobs"], ["--tenant-field", "tenant"]], ids=["jobs", "field"])
+def test_spaces_around_a_tenant_are_noted(run, client, way):
+    client.set_tenant_mode("mail")
+    enqueue = ("enqueue", "mail", "--file", "-", "--format", "csv", *way)
+    assert "spaces" not in run(*enqueue, input="tenant,job_type\na b,x\n").stderr
+    said = run(*enqueue, input="tenant,job_type\na,x\na ,x\na\xa0,x\n").stderr
+    assert "line 3: the tenant has spaces around it" in said
+    assert "the tenant 'a' (2 jobs have such tenants)" in said
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("remedy", [0, 1], ids=["on", "silence"])
 def test_ignored_tenants_are_noted_until_a_named_command_is_run(run, client, remedy):

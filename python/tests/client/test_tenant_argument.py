@@ -1,8 +1,11 @@
 """`tenant=` becomes a tag, in the client and in tasks, and changes nothing else."""
 
+from uuid import UUID
+
 import pytest
 
 from pgbaton import BadArguments, Client, Worker, task
+from pgbaton.testing import assert_enqueued
 
 WAYS = {
     "enqueue_job": lambda client, **given: client.enqueue_job("mail", **given),
@@ -37,11 +40,49 @@ def test_a_bad_name_is_refused_before_anything_is_sent(way):
         ({"tenant": ""}, ValueError, "0 bytes: pass one of 1 to 248"),
         ({"tenant": "ü" * 125}, ValueError, "250 bytes"),
         ({"tenant": "a\0"}, ValueError, "NUL"),
-        ({"tenant": 7}, TypeError, "pass a str"),
+        ({"tenant": 1.5}, TypeError, "pass a str, an int or a UUID"),
+        ({"tenant": True}, TypeError, "pass a str, an int or a UUID"),
         ({"tenant": "a", "tags": ["tenant:b"]}, ValueError, "contradicts the tag 'tenant:b'"),
     ):
         with pytest.raises(error, match=f"tenant: .*{said}"):
             WAYS[way](Client("host=/nowhere"), **given)
+
+
+@pytest.mark.parametrize("name", [0, UUID(int=7)], ids=["int", "uuid"])
+def test_an_id_is_the_name_that_its_text_is(conn, name):
+    client, text = Client(connection=conn), str(name)
+    client.create_queue("mail")
+    client.set_tenant_mode("mail")
+    client.subscribe("mail", "news")
+    for enqueue in WAYS.values():
+        enqueue(client, tenant=name)
+    task("mail", tenant=lambda: name)(lambda: None).enqueue(client)
+    assert_enqueued(client, "mail", tenant=name, count=len(WAYS) + 1)
+    client.set_tenant_limits("mail", name, max_running=2)
+    client.pause_tenant("mail", name, "1 hour")
+    [found] = client.list_tenants("mail", tenant=name)
+    assert (found.name, found.backlog, found.held_by) == (text, len(WAYS) + 1, "pause")
+    client.resume_tenant("mail", name)
+    assert [job.tenant for job in client.claim_job_batch("w")] == [text, text]
+
+
+@pytest.mark.parametrize("name", [0, UUID(int=7)], ids=["int", "uuid"])
+def test_keys_and_deduplication_ids_take_ids_alike(conn, name):
+    client = Client(connection=conn)
+    client.create_fifo_queue("mail")
+    client.subscribe("mail", "news")
+    ways = [way for label, way in WAYS.items() if label != "enqueue_batch"]
+    for enqueue in ways:
+        enqueue(client, singleton_key=name)
+    client.enqueue_batch("mail", [1], [name])
+    last = client.enqueue_job("mail", singleton_key=str(name), dedup_id=name)
+    assert client.job_id_of("mail", name) == client.job_id_of("mail", str(name)) == last
+    assert_enqueued(client, "mail", singleton_key=name, count=len(ways) + 2)
+    assert len(client.find_jobs({"singleton_key": name}).job_ids) == len(ways) + 2
+    client.pause_key("mail", name)
+    assert client.claim_job_batch("w") == []
+    client.resume_key("mail", name)
+    assert [job.singleton_key for job in client.claim_job_batch("w")] == [str(name)]
 
 
 def test_a_parameter_called_tenant_stays_an_argument():

@@ -43,6 +43,7 @@ class Word(Enum):
 
 
 TEXTS = [5, 1.5, True, b"a", ["a"], {"a": 1}, NOW, timedelta(1), Word.A, object]
+NAMES = [wrong for wrong in TEXTS if wrong != 5]
 INTEGERS = ["5", 5.0, b"5", [5], timedelta(1), object]
 DURATIONS = [5, 1.5, True, time(1), NOW, ["1 hour"], b"1 hour", object]
 LISTS = ["ab", b"ab", {"a": 1}, 5, object]
@@ -51,7 +52,7 @@ WRONG_FIELDS: dict[str, Any] = {
     "singleton_key": b"a",
     "job_type": NOW,
     "tags": [b"a"],
-    "tenant": 5,
+    "tenant": 1.5,
     "run_at": "2030-01-01",
     "delay": 5,
     "max_attempts": 5.0,
@@ -71,6 +72,8 @@ WRONG_FIELDS: dict[str, Any] = {
 KINDS: dict[str, tuple[Any, list[Any]]] = {
     # What is right, and what is not; without " | None".
     "str": ("a", TEXTS),
+    "Name": (UUID(int=1), NAMES),
+    "Iterable[Name | None]": ([7, None], [*LISTS, *([wrong] for wrong in NAMES)]),
     "int": (1, INTEGERS),
     "bool": (True, ["yes", "", 2, [], object]),
     "Interval": ("1 hour", DURATIONS),

@@ -156,6 +156,30 @@ def test_a_setting_that_keeps_lists_short_is_reported(dsn, client, caplog, setti
     assert max(map(len, calls)) == int(named.split()[-1])
 
 
+@pytest.mark.parametrize(
+    ("tenant", "limits", "named"),
+    [
+        (None, {"max_running": 40}, "the max_running of each tenant allows 40"),
+        ("b", {"max_running": 30}, "the max_running of tenant 'b' allows 30"),
+        ("b", {"rate_count": 45, "rate_interval": HOUR}, "the rate_count of tenant 'b' allows 45"),
+        (None, {"max_running": 50}, None),
+    ],
+)
+def test_a_limit_of_tenants_is_reported_too(
+    dsn, client, caplog, monkeypatch, tenant, limits, named
+):
+    monkeypatch.setattr("pgbaton._runtime.claiming.queues.TENANT_PAGE", 1)
+    calls = recording(worker := Worker(dsn), max_size=50)
+    client.set_tenant_mode("mail")
+    client.set_tenant_limits("mail", "a", max_running=100)
+    client.set_tenant_limits("mail", tenant, **limits)
+    client.enqueue_batch("mail", range(50), tenant="b")
+    worker.run(burst=True)
+    warnings = [r.getMessage() for r in caplog.records if r.levelno == logging.WARNING]
+    assert [f"max_size of 50: {named} jobs" in one for one in warnings] == [True] * bool(named)
+    assert max(map(len, calls)) == (int(named.split()[-1]) if named else 50)
+
+
 @pytest.mark.parametrize(("listed", "single"), [("a", "b"), ("a", None), (None, "b")])
 def test_a_list_fills_in_the_queue_while_other_jobs_run(dsn, client, listed, single):
     calls = recording(worker := Worker(dsn, capacity=3), "mail", listed, max_size=3, max_wait=HOUR)

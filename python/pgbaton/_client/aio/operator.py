@@ -14,6 +14,7 @@ from pgbaton._serde.arguments import (
     JobFilter,
     JobSearch,
     Json,
+    Name,
     boolean,
     header_texts,
     instant,
@@ -24,6 +25,7 @@ from pgbaton._serde.arguments import (
     job_filter,
     json_value,
     key_paths,
+    name_text,
     text,
     texts,
 )
@@ -434,7 +436,7 @@ class OperatorCalls(Caller):
         """
         return await self._value(int, "reset_running_jobs", {}, queue=text(queue))
 
-    async def reset_fifo_key(self, queue: str, singleton_key: str, reason: str) -> None:
+    async def reset_fifo_key(self, queue: str, singleton_key: Name, reason: str) -> None:
         """Unblocks a key manually.
 
         A failed holder is skipped, a running one is taken from its worker and runs again, a delayed
@@ -442,7 +444,7 @@ class OperatorCalls(Caller):
 
         Args:
             queue (str): a queue with the policy fifo, singleton or stately.
-            singleton_key (str): the key.
+            singleton_key (Name): the key.
             reason (str): for the audit log, not empty.
 
         Raises:
@@ -451,7 +453,11 @@ class OperatorCalls(Caller):
         """
         await self._run(
             "reset_fifo_key",
-            {"queue": text(queue), "singleton_key": text(singleton_key), "reason": text(reason)},
+            {
+                "queue": text(queue),
+                "singleton_key": name_text(singleton_key),
+                "reason": text(reason),
+            },
         )
 
     async def cleanup_expired_jobs(self, ttl: Interval) -> int:
@@ -580,7 +586,7 @@ class OperatorCalls(Caller):
         time_zone: str | None = None,
         payload: Json | Default = DEFAULT,
         priority: int | None = None,
-        singleton_key: str | None = None,
+        singleton_key: Name | None = None,
         job_type: str | None = None,
         tags: Iterable[str] | None = None,
         missed_runs: str | None = None,
@@ -604,7 +610,7 @@ class OperatorCalls(Caller):
             time_zone (str): the zone of these times; default UTC.
             payload (Json): for each job, None is the JSON null; default {}.
             priority (int): for each job; default 100.
-            singleton_key (str): for each job; required in a FIFO queue. Default none.
+            singleton_key (Name): for each job; required in a FIFO queue. Default none.
             job_type (str): for each job; default ''.
             tags (Iterable[str]): for each job; default {}.
             missed_runs (str): how to handle times that passed without run_maintenance: coalesce
@@ -632,7 +638,7 @@ class OperatorCalls(Caller):
             time_zone=text(time_zone),
             payload=json_value(self._encoder.payload(payload, queue, job_type)),
             priority=integer(priority),
-            singleton_key=text(singleton_key),
+            singleton_key=name_text(singleton_key),
             job_type=text(job_type),
             tags=texts(tags),
             missed_runs=text(missed_runs),
@@ -653,7 +659,7 @@ class OperatorCalls(Caller):
         time_zone: str | None = None,
         payload: Json | Default = DEFAULT,
         priority: int | None = None,
-        singleton_key: str | None = None,
+        singleton_key: Name | None = None,
         job_type: str | None = None,
         tags: Iterable[str] | None = None,
         missed_runs: str | None = None,
@@ -677,7 +683,7 @@ class OperatorCalls(Caller):
             time_zone (str): the zone of these times; default UTC.
             payload (Json): for each job, None is the JSON null; default {}.
             priority (int): for each job; default 100.
-            singleton_key (str): for each job; required in a FIFO queue. Default none.
+            singleton_key (Name): for each job; required in a FIFO queue. Default none.
             job_type (str): for each job; default ''.
             tags (Iterable[str]): for each job; default {}.
             missed_runs (str): how to handle times that passed without a call: coalesce (one job for
@@ -708,7 +714,7 @@ class OperatorCalls(Caller):
             time_zone=text(time_zone),
             payload=json_value(self._encoder.payload(payload, queue, job_type)),
             priority=integer(priority),
-            singleton_key=text(singleton_key),
+            singleton_key=name_text(singleton_key),
             job_type=text(job_type),
             tags=texts(tags),
             missed_runs=text(missed_runs),

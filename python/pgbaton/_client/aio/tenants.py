@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pgbaton._client.aio.caller import Caller
-from pgbaton._serde.arguments import Interval, boolean, integer, interval, text
+from pgbaton._serde.arguments import Interval, Name, boolean, integer, interval, name_text, text
 from pgbaton.models import TenantInfo, TenantMode
 
 
@@ -34,7 +34,7 @@ class TenantCalls(Caller):
     async def set_tenant_limits(
         self,
         queue: str,
-        tenant: str | None = None,
+        tenant: Name | None = None,
         max_running: int | None = None,
         rate_count: int | None = None,
         rate_interval: Interval | None = None,
@@ -43,7 +43,7 @@ class TenantCalls(Caller):
 
         Args:
             queue (str): the queue's name.
-            tenant (str): its name; default each tenant that has no limits of its own.
+            tenant (Name): its name; default each tenant that has no limits of its own.
             max_running (int): its jobs that may run at once, up to 1,000; default unlimited.
             rate_count (int): its jobs that may start within rate_interval; default unlimited.
             rate_interval (timedelta): the length of that sliding window; default none.
@@ -55,18 +55,18 @@ class TenantCalls(Caller):
         await self._run(
             "set_tenant_limits",
             {"queue": text(queue)},
-            tenant=text(tenant),
+            tenant=name_text(tenant),
             max_running=integer(max_running),
             rate_count=integer(rate_count),
             rate_interval=interval(rate_interval),
         )
 
-    async def pause_tenant(self, queue: str, tenant: str, duration: Interval) -> None:
+    async def pause_tenant(self, queue: str, tenant: Name, duration: Interval) -> None:
         """Hands out no job of a tenant for some time. It never shortens a pause.
 
         Args:
             queue (str): the queue's name.
-            tenant (str): its name.
+            tenant (Name): its name.
             duration (timedelta): up to 31 days.
 
         Raises:
@@ -75,27 +75,27 @@ class TenantCalls(Caller):
         """
         await self._run(
             "pause_tenant",
-            {"queue": text(queue), "tenant": text(tenant), "duration": interval(duration)},
+            {"queue": text(queue), "tenant": name_text(tenant), "duration": interval(duration)},
         )
 
-    async def resume_tenant(self, queue: str, tenant: str) -> None:
+    async def resume_tenant(self, queue: str, tenant: Name) -> None:
         """Ends the pause of a tenant, if it has one.
 
         Args:
             queue (str): the queue's name.
-            tenant (str): its name.
+            tenant (Name): its name.
 
         Raises:
             InvalidState: the queue has no tenants.
         """
-        await self._run("resume_tenant", {"queue": text(queue), "tenant": text(tenant)})
+        await self._run("resume_tenant", {"queue": text(queue), "tenant": name_text(tenant)})
 
     async def list_tenants(
         self,
         queue: str,
         after: str | None = None,
         max_rows: int | None = None,
-        tenant: str | None = None,
+        tenant: Name | None = None,
     ) -> list[TenantInfo]:
         """The tenants of a queue, with their backlog, running jobs, limits and pauses.
 
@@ -103,7 +103,7 @@ class TenantCalls(Caller):
             queue (str): the queue's name.
             after (str): the last name of the previous page; default the first page.
             max_rows (int): 1 to 1,000; default 100.
-            tenant (str): only this one; default all.
+            tenant (Name): only this one; default all.
 
         Returns:
             list[TenantInfo]: by name, in byte order.
@@ -114,5 +114,5 @@ class TenantCalls(Caller):
             {"queue": text(queue)},
             after=text(after),
             max_rows=integer(max_rows),
-            tenant=text(tenant),
+            tenant=name_text(tenant),
         )

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from pgbaton._client.sync.caller import Caller
-from pgbaton._serde.arguments import Interval, integer, integers, interval, text
+from pgbaton._serde.arguments import Interval, Name, integer, integers, interval, name_text, text
 from pgbaton.models import (
     FailureCause,
     KeyBacklog,
@@ -21,12 +21,12 @@ from pgbaton.models import (
 class InsightCalls(Caller):
     """Role pgbaton_monitor, except for failure_causes."""
 
-    def get_key(self, queue: str, singleton_key: str, max_rows: int | None = None) -> KeyInfo:
+    def get_key(self, queue: str, singleton_key: Name, max_rows: int | None = None) -> KeyInfo:
         """The job that holds a key, the jobs that wait behind it, and whether it is paused.
 
         Args:
             queue (str): the key's queue.
-            singleton_key (str): the key.
+            singleton_key (Name): the key.
             max_rows (int): ids of waiting jobs to return, 1 to 1,000; default 50.
 
         Returns:
@@ -39,7 +39,7 @@ class InsightCalls(Caller):
         return self._row(
             KeyInfo,
             "get_key",
-            {"queue": text(queue), "singleton_key": text(singleton_key)},
+            {"queue": text(queue), "singleton_key": name_text(singleton_key)},
             max_rows=integer(max_rows),
         )
 

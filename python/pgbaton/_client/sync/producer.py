@@ -15,6 +15,7 @@ from pgbaton._serde.arguments import (
     Default,
     Interval,
     Json,
+    Name,
     NewJob,
     boolean,
     header_texts,
@@ -27,6 +28,8 @@ from pgbaton._serde.arguments import (
     json_value,
     json_values,
     key_paths,
+    name_text,
+    name_texts,
     text,
     texts,
     with_tenant,
@@ -42,7 +45,7 @@ class ProducerCalls(OutcomeCalls):
         queue: str,
         payload: Json | Default = DEFAULT,
         priority: int | None = None,
-        singleton_key: str | None = None,
+        singleton_key: Name | None = None,
         job_type: str | None = None,
         tags: Iterable[str] | None = None,
         run_at: datetime | None = None,
@@ -52,7 +55,7 @@ class ProducerCalls(OutcomeCalls):
         retry_backoff: bool | None = None,
         backoff_schedule: Iterable[Interval] | None = None,
         keys_if_undelivered: Iterable[Iterable[str]] | None = None,
-        dedup_id: str | None = None,
+        dedup_id: Name | None = None,
         on_duplicate: str | None = None,
         headers: Mapping[str, str] | None = None,
         after: Iterable[int] | None = None,
@@ -60,7 +63,7 @@ class ProducerCalls(OutcomeCalls):
         debounce: Interval | None = None,
         max_wait: Interval | None = None,
         *,
-        tenant: str | None = None,
+        tenant: Name | None = None,
     ) -> int:
         """Adds a job. It becomes visible when the transaction commits.
 
@@ -70,7 +73,7 @@ class ProducerCalls(OutcomeCalls):
                 default {}.
             priority (int): larger runs first (150 and 30 are usual for urgent and background work);
                 it orders keys, never jobs of one key. Default 100.
-            singleton_key (str): required in a FIFO queue, whose jobs of one key run in enqueue
+            singleton_key (Name): required in a FIFO queue, whose jobs of one key run in enqueue
                 order; up to 1024 bytes. Default none.
             job_type (str): workers can filter by it; default ''.
             tags (Iterable[str]): workers can filter by them, in any order; default {}.
@@ -85,7 +88,7 @@ class ProducerCalls(OutcomeCalls):
                 retries. Default the queue's.
             keys_if_undelivered (list[list[str]]): key paths under which the payload is stored when
                 the job fails permanently; default none.
-            dedup_id (str): an id of your own, so that the call may be repeated; default none.
+            dedup_id (Name): an id of your own, so that the call may be repeated; default none.
             on_duplicate (str): what to do when the dedup_id already exists in the queue, or its
                 policy allows no further job of the key: error, skip (return the earlier job's id)
                 or replace (take the place of the earlier job if it is unclaimed, else queue behind
@@ -102,7 +105,7 @@ class ProducerCalls(OutcomeCalls):
                 replaced it for this long; default none.
             max_wait (timedelta): with debounce: the longest delay after the first of these jobs;
                 must exceed debounce. Default: there is no such limit.
-            tenant (str): whose job it is, in a queue whose tenants take turns; up to 248 bytes.
+            tenant (Name): whose job it is, in a queue whose tenants take turns; up to 248 bytes.
                 Stored as the tag `tenant:NAME`. Default none.
 
         Returns:
@@ -126,7 +129,7 @@ class ProducerCalls(OutcomeCalls):
             {"queue": text(queue)},
             payload=fitting(json_value(self._encoder.payload(payload, queue, job_type))),
             priority=integer(priority),
-            singleton_key=text(singleton_key),
+            singleton_key=name_text(singleton_key),
             job_type=text(job_type),
             tags=texts(with_tenant(tags, tenant)),
             run_at=instant(run_at),
@@ -136,7 +139,7 @@ class ProducerCalls(OutcomeCalls):
             retry_backoff=boolean(retry_backoff),
             backoff_schedule=intervals(backoff_schedule),
             keys_if_undelivered=key_paths(keys_if_undelivered),
-            dedup_id=text(dedup_id),
+            dedup_id=name_text(dedup_id),
             on_duplicate=text(on_duplicate),
             headers=header_texts(outgoing(headers)),
             after=integers(after),
@@ -179,21 +182,21 @@ class ProducerCalls(OutcomeCalls):
         self,
         queue: str,
         payloads: Iterable[Json],
-        singleton_keys: Iterable[str | None] | None = None,
+        singleton_keys: Iterable[Name | None] | None = None,
         priority: int | None = None,
         job_type: str | None = None,
         tags: Iterable[str] | None = None,
         run_at: datetime | None = None,
         headers: Mapping[str, str] | None = None,
         *,
-        tenant: str | None = None,
+        tenant: Name | None = None,
     ) -> list[int]:
         """Adds many jobs with the same options, by the fast path; all or nothing.
 
         Args:
             queue (str): the destination queue.
             payloads (Iterable[Json]): one for each job; None is the JSON null.
-            singleton_keys (Iterable[str]): one for each job, None for no key; required in a
+            singleton_keys (Iterable[Name]): one for each job, None for no key; required in a
                 FIFO queue. Default none.
             priority (int): for all jobs; default 100.
             job_type (str): for all jobs; default ''.
@@ -201,7 +204,7 @@ class ProducerCalls(OutcomeCalls):
             run_at (datetime): the earliest start, an aware datetime; default at once.
             headers (Mapping[str, str]): strings stored with each job, up to 4 kB; the current
                 OpenTelemetry span adds its trace context. Default none.
-            tenant (str): for all jobs; default none.
+            tenant (Name): for all jobs; default none.
 
         Returns:
             list[int]: ids in input order.
@@ -222,7 +225,7 @@ class ProducerCalls(OutcomeCalls):
                     json_values(self._encoder.payloads(payloads, queue, job_type))
                 ),
             },
-            singleton_keys=texts(singleton_keys),
+            singleton_keys=name_texts(singleton_keys),
             priority=integer(priority),
             job_type=text(job_type),
             tags=texts(with_tenant(tags, tenant)),
@@ -234,7 +237,7 @@ class ProducerCalls(OutcomeCalls):
         self,
         topic: str,
         payload: Json,
-        singleton_key: str | None = None,
+        singleton_key: Name | None = None,
         priority: int | None = None,
         job_type: str | None = None,
         tags: Iterable[str] | None = None,
@@ -242,7 +245,7 @@ class ProducerCalls(OutcomeCalls):
         delay: Interval | None = None,
         headers: Mapping[str, str] | None = None,
         *,
-        tenant: str | None = None,
+        tenant: Name | None = None,
     ) -> list[int]:
         """Adds a job to each queue that is subscribed to a topic, in one transaction.
 
@@ -251,7 +254,7 @@ class ProducerCalls(OutcomeCalls):
         Args:
             topic (str): dot-separated words, for example order.paid; up to 255 bytes.
             payload (Json): any JSON value up to 16 MB and 500 levels, None is the JSON null.
-            singleton_key (str): the key of all the jobs; default the queue's name, so that a FIFO
+            singleton_key (Name): the key of all the jobs; default the queue's name, so that a FIFO
                 queue keeps all its messages in order.
             priority (int): larger runs first; default 100.
             job_type (str): workers can filter by it; default ''.
@@ -261,7 +264,7 @@ class ProducerCalls(OutcomeCalls):
                 none.
             headers (Mapping[str, str]): strings stored with each job, up to 4 kB; the current
                 OpenTelemetry span adds its trace context. Default none.
-            tenant (str): for all jobs; default none.
+            tenant (Name): for all jobs; default none.
 
         Returns:
             list[int]: ids of the jobs; empty when no queue is subscribed.
@@ -279,7 +282,7 @@ class ProducerCalls(OutcomeCalls):
                 "topic": text(topic),
                 "payload": fitting(json_value(self._encoder.published(payload, topic))),
             },
-            singleton_key=text(singleton_key),
+            singleton_key=name_text(singleton_key),
             priority=integer(priority),
             job_type=text(job_type),
             tags=texts(with_tenant(tags, tenant)),
@@ -328,18 +331,18 @@ class ProducerCalls(OutcomeCalls):
         """
         return self._rows(SubscriptionInfo, "list_subscriptions", {}, queue=text(queue))
 
-    def job_id_of(self, queue: str, dedup_id: str) -> int | None:
+    def job_id_of(self, queue: str, dedup_id: Name) -> int | None:
         """The job that was enqueued under an id of your own.
 
         Args:
             queue (str): the queue's name.
-            dedup_id (str): your id.
+            dedup_id (Name): your id.
 
         Returns:
             int | None: the job's id; None if the queue does not have it, or no longer has it.
         """
         answer: int | None = self._value(
-            unchanged, "job_id_of", {"queue": text(queue), "dedup_id": text(dedup_id)}
+            unchanged, "job_id_of", {"queue": text(queue), "dedup_id": name_text(dedup_id)}
         )
         return answer
 

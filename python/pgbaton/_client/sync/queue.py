@@ -11,10 +11,12 @@ from pgbaton._serde.arguments import (
     Argument,
     Default,
     Interval,
+    Name,
     boolean,
     integer,
     interval,
     intervals,
+    name_text,
     text,
 )
 from pgbaton.models import OnExhausted, QueueInfo, QueueLimits, QueuePolicy
@@ -317,31 +319,31 @@ class QueueCalls(Caller):
         """
         self._run("set_setting", {"name": text(name)}, value=text(value), queue=text(queue))
 
-    def pause_key(self, queue: str, singleton_key: str) -> None:
+    def pause_key(self, queue: str, singleton_key: Name) -> None:
         """Stops a key from handing out jobs until resume_key.
 
         The queue still accepts its jobs, and a running job can finish.
 
         Args:
             queue (str): a queue with the policy fifo, singleton or stately.
-            singleton_key (str): the key.
+            singleton_key (Name): the key.
 
         Raises:
             InvalidState: jobs do not hold keys under the queue's policy.
         """
-        self._run("pause_key", {"queue": text(queue), "singleton_key": text(singleton_key)})
+        self._run("pause_key", {"queue": text(queue), "singleton_key": name_text(singleton_key)})
 
-    def resume_key(self, queue: str, singleton_key: str) -> None:
+    def resume_key(self, queue: str, singleton_key: Name) -> None:
         """Lets a key hand out jobs again after pause_key.
 
         Args:
             queue (str): the queue's name.
-            singleton_key (str): the key.
+            singleton_key (Name): the key.
 
         Raises:
             InvalidState: jobs do not hold keys under the queue's policy.
         """
-        self._run("resume_key", {"queue": text(queue), "singleton_key": text(singleton_key)})
+        self._run("resume_key", {"queue": text(queue), "singleton_key": name_text(singleton_key)})
 
     def drop_queue(self, queue: str, force: bool | None = None) -> None:
         """Removes a queue with its history, subscriptions, schedules and grants.

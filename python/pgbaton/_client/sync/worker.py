@@ -20,11 +20,13 @@ from pgbaton._client.sync.caller import Caller
 from pgbaton._serde.arguments import (
     Interval,
     Json,
+    Name,
     boolean,
     instant,
     integer,
     integers,
     interval,
+    name_text,
     result_value,
     result_values,
     text,
@@ -396,14 +398,14 @@ class WorkerCalls(Caller):
             tags=texts(tags),
         )
 
-    def scheduled_jobs(self, queue: str, singleton_key: str | None = None) -> list[ClaimedJob]:
+    def scheduled_jobs(self, queue: str, singleton_key: Name | None = None) -> list[ClaimedJob]:
         """The jobs that a schedule enqueued and that occupy a key or wait for it.
 
         Workers call it for periodic tasks, to find the jobs for `report_leftovers`.
 
         Args:
             queue (str): the queue of the task.
-            singleton_key (str): the key of the task; default none.
+            singleton_key (Name): the key of the task; default none.
 
         Returns:
             list[ClaimedJob]: those among the key's first 100 jobs. Nothing is leased.
@@ -412,7 +414,10 @@ class WorkerCalls(Caller):
             UnknownQueue: the queue does not exist.
         """
         return self._rows(
-            ClaimedJob, "scheduled_jobs", {"queue": text(queue)}, singleton_key=text(singleton_key)
+            ClaimedJob,
+            "scheduled_jobs",
+            {"queue": text(queue)},
+            singleton_key=name_text(singleton_key),
         )
 
     def report_leftovers(
@@ -421,7 +426,7 @@ class WorkerCalls(Caller):
         queue: str,
         job_ids: Iterable[int],
         error_messages: Iterable[str],
-        singleton_key: str | None = None,
+        singleton_key: Name | None = None,
         job_types: Iterable[str] | None = None,
     ) -> list[int]:
         """Reports which of the `scheduled_jobs` of a key the caller cannot run.
@@ -435,7 +440,7 @@ class WorkerCalls(Caller):
             job_ids (Iterable[int]): the jobs whose type or payload does not fit the caller's code.
                 It can run all others.
             error_messages (Iterable[str]): the reason for each.
-            singleton_key (str): the key of the task; default none.
+            singleton_key (Name): the key of the task; default none.
             job_types (Iterable[str]): those that the caller handles in the queue; default all.
 
         Returns:
@@ -455,7 +460,7 @@ class WorkerCalls(Caller):
                 "job_ids": integers(job_ids),
                 "error_messages": texts(error_messages),
             },
-            singleton_key=text(singleton_key),
+            singleton_key=name_text(singleton_key),
             job_types=texts(job_types),
         )
 

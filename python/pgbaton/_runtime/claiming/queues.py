@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Mapping
 from contextlib import suppress
 from math import inf
 
@@ -17,10 +17,12 @@ from pgbaton._runtime.settings import DefaultInt
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.log import describe
 from pgbaton.errors import NotPermitted, QueueExists, UnknownQueue
-from pgbaton.models import QueuePolicy
+from pgbaton.models import QueuePolicy, TenantInfo, TenantMode
 
 CONFIGURATION_ERRORS = ("22", "42")
 """SQLSTATE classes: a bad argument, or a missing privilege or function."""
+TENANT_PAGES, TENANT_PAGE = 10, 1000
+"""How many tenants are read at startup, to find their own limits."""
 
 
 class Queues:
@@ -112,7 +114,26 @@ class Queues:
                     bounds["max_running"] = (limits.max_running or inf) * per_key
                     bounds["rate_count"] = limits.rate_count or inf
                     bounds["rate_burst"] = limits.rate_burst or inf
+        with suppress(psycopg.Error):  # the queue may be missing, or the role may not monitor it
+            async for whose, limit in self._tenant_limits(name):
+                jobs = 1 if limit.rate_count else per_key  # a rate turns key batches off
+                bounds[f"the max_running of {whose}"] = (limit.max_running or inf) * jobs
+                bounds[f"the rate_count of {whose}"] = limit.rate_count or inf
         return bounds
+
+    async def _tenant_limits(self, name: str) -> AsyncIterator[tuple[str, TenantMode | TenantInfo]]:
+        """The default limits of a queue's tenants, then those that tenants have of their own."""
+        client, after = self._context.database.client, None
+        mode = await client.get_tenant_mode(name)
+        yield "each tenant", mode
+        for _ in range(TENANT_PAGES if mode.has_tenants else 0):
+            page = await client.list_tenants(name, after, TENANT_PAGE)
+            for tenant in page:
+                if tenant.has_own_limits:
+                    yield f"tenant {tenant.name!r}", tenant
+            if len(page) < TENANT_PAGE:
+                return
+            after = page[-1].name
 
     async def _create(self, name: str) -> None:
         with suppress(QueueExists):  # another session was faster, with settings of its own
