@@ -155,8 +155,9 @@ def test_a_failed_logout_is_raised_when_the_work_is_done(case):
     assert case.receiver.bodies("logout", 503)
     case.receiver.statuses = {}
     case.let_the_hour_pass()
-    with pytest.raises(PythonException, match=r"lifespan failed at its end: .*503"):
+    with pytest.raises(PythonException, match=r"lifespan failed at its end: .*503") as raised:
         case.call.result()
+    assert f"went on to its end: {KEYS * STEPS} completed; none remain" in str(raised.value)
     case.judge()
 
 

@@ -3,6 +3,7 @@
 import logging
 import logging.handlers
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -10,12 +11,14 @@ import time
 import traceback
 from datetime import timedelta
 from importlib import import_module
+from types import SimpleNamespace
 
 import psutil
 import pytest
 from drivers import until
 from test_process_tasks import call, client, end_spark_worker, logged  # noqa: F401
 
+from pgbaton.spark._work.child import fork_server
 from pgbaton.spark._work.shared.log_setup import LogSetup
 from pgbaton.spark._work.shared.shipping import TaskState
 from pgbaton.spark._work.task import forks, worker_process
@@ -144,6 +147,22 @@ def test_programs_stay_for_later_tasks_do_not_pile_up_and_end_with_spark(run):
     assert is_running(own)
     end_fork_server()
     until(lambda: not is_running(own))
+
+
+def test_programs_do_not_pile_up_while_workers_follow_each_other_quickly(monkeypatch):
+    def send(group, number):
+        if number == signal.SIGTERM:
+            running.remove(group)
+        return group in running
+
+    now, running, programs = 0, set(), fork_server.Programs()
+    monkeypatch.setattr(fork_server, "_signal", send)
+    monkeypatch.setattr(fork_server, "time", SimpleNamespace(monotonic=lambda: now))
+    for now in range(100):
+        running.add(now)
+        programs.adopt(now)
+        programs.step(ends_all=False)
+    assert running == {96, 97, 98, 99}
 
 
 @pytest.fixture

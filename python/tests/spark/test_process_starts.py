@@ -13,7 +13,7 @@ from pgbaton import JobProgress
 from pgbaton.spark._work.driver.demand import Demand
 from pgbaton.spark._work.driver.dispatcher import Dispatcher
 from pgbaton.spark._work.driver.starts import Starts
-from pgbaton.spark._work.shared.plan import PARTITION_BLOCK, Plan, Report
+from pgbaton.spark._work.shared.plan import PARTITION_BLOCK, Plan
 from pgbaton.spark._work.shared.shipping import TaskState
 from pgbaton.spark._work.shared.spec import WorkerSpec
 
@@ -121,12 +121,10 @@ def test_the_driver_notices_a_limit(call, client):  # noqa: F811
     dispatcher = Dispatcher(
         plan, [idle.database], SimpleNamespace(active={}), idle.monitor, 8, inf, None
     )
-    dispatcher._look_for_limits()
     assert dispatcher._demand(idle.database) == 10
     client.set_queue_limits("q", max_running=2)
     first, _ = client.claim_job_batch("w", ["q"], lease=timedelta(hours=1))
-    dispatcher._note(Report(has_worked=True))
-    dispatcher._look_for_limits()
+    assert dispatcher._demand(idle.database) == 0
     client.complete_jobs([first.id], lease_token=first.lease_token)
     assert until(lambda: dispatcher._demand(idle.database)) == 1
 
@@ -139,6 +137,7 @@ def test_no_two_workers_have_the_same_partition_id():
     ]
     assert ids[:3] == [0, 1, 7]
     assert len(set(ids)) == len(ids)
+    assert Plan(None, "", (), None, (), (), 0).partition_id(7, 100_000) < 2**31
 
 
 def test_a_replacement_within_a_task_has_another_partition_id(call, client, monkeypatch):  # noqa: F811

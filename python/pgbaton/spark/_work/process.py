@@ -31,7 +31,7 @@ from pgbaton.spark._progress import progress
 from pgbaton.spark._remaining import UNFINISHED, count
 from pgbaton.spark._typed import data_type
 from pgbaton.spark._work.driver.database import Database
-from pgbaton.spark._work.driver.dispatcher import Dispatcher
+from pgbaton.spark._work.driver.dispatcher import Dispatcher, task_error
 from pgbaton.spark._work.driver.monitor import Monitor
 from pgbaton.spark._work.driver.task_pool import TaskPool
 from pgbaton.spark._work.shared.plan import Plan
@@ -82,18 +82,24 @@ class Processed:
         Raises:
             RuntimeError: a job is failed, blocked, scheduled or unfinished.
         """
-        left = {
-            "failed": self.failed,
-            "failed earlier": self.failed_earlier,
-            "blocked": self.blocked,
-            "scheduled": self.scheduled,
-            "unfinished": self.unfinished,
-        }
-        if counts := ", ".join(f"{jobs:,} {status}" for status, jobs in left.items() if jobs):
-            lines = [f"jobs remain: {counts}", *self.blocked_by, *self.waiting_for]
-            if self.failed or self.failed_earlier:
-                lines.append(DEAD_LETTER_ADVICE)
-            raise RuntimeError("\n  ".join(lines))
+        if remains := _remains(self):
+            raise RuntimeError(remains)
+
+
+def _remains(done: Processed) -> str:
+    """What is left in the queues, and why; empty if nothing is."""
+    left = {
+        "failed": done.failed,
+        "failed earlier": done.failed_earlier,
+        "blocked": done.blocked,
+        "scheduled": done.scheduled,
+        "unfinished": done.unfinished,
+    }
+    counts = ", ".join(f"{jobs:,} {status}" for status, jobs in left.items() if jobs)
+    lines = [f"jobs remain: {counts}", *done.blocked_by, *done.waiting_for]
+    if done.failed or done.failed_earlier:
+        lines.append(DEAD_LETTER_ADVICE)
+    return "\n  ".join(lines) if counts else ""
 
 
 @plain_errors()
@@ -202,9 +208,8 @@ def process(
         with progress(spark, f"processing {', '.join(map(repr, names))}", monitor.line):
             state = dispatcher.drain()
         monitor.conclude(state)
-    dispatcher.check_ends()
     rows = state.rows
-    return Processed(
+    done = Processed(
         # Retention may have deleted jobs, and a crashed worker cannot tell its count.
         completed=max(dispatcher.completed, count(rows, "completed")),
         failed=count(rows, "failed"),
@@ -218,6 +223,11 @@ def process(
         errors=monitor.failures.causes[:10],
         waiting_for=[reason.sentence for reason in state.waiting_for],
     )
+    if dispatcher.end_error is not None:
+        end = "reached its timeout" if done.timed_out else "went on to its end"
+        summary = f"The call {end}: {done.completed:,} completed; {_remains(done) or 'none remain'}"
+        raise task_error(f"{dispatcher.end_error}\n{summary}")
+    return done
 
 
 def _plan(spark: SparkSession, spec: WorkerSpec, driver_id: str) -> Plan:

@@ -27,16 +27,16 @@ END_SECONDS = 2.0
 
 
 def main(descriptor: int) -> NoReturn:
-    """Serves until Spark's Python worker has ended, and its forks too."""
+    """Serves until Spark's Python worker has ended, and its forks and their programs too."""
     gc.freeze()  # so that the forks go on sharing these pages
     requests = socket.socket(fileno=descriptor)
     statuses: dict[int, Connection] = {}
     programs = Programs()
-    while statuses or requests.fileno() != -1:
+    while statuses or programs or requests.fileno() != -1:
         waiting = select.poll()
         if requests.fileno() != -1:
             waiting.register(requests, select.POLLIN)
-        if waiting.poll(1000 * TICK_SECONDS if statuses or programs.groups else None):
+        if waiting.poll(1000 * TICK_SECONDS if statuses or programs else None):
             if descriptors := socket.recv_fds(requests, 1, 3)[1]:
                 _fork(descriptors, requests, statuses)
             else:
@@ -46,8 +46,7 @@ def main(descriptor: int) -> NoReturn:
                 with status, suppress(OSError):  # the task may be gone
                     status.send(os.waitstatus_to_exitcode(ended[1]))
                 programs.adopt(ended[0])
-        programs.end_replaced()
-    programs.end(programs.groups)
+        programs.step(ends_all=not statuses and requests.fileno() == -1)
     os._exit(0)
 
 
@@ -78,28 +77,29 @@ class Programs:
     """
 
     def __init__(self) -> None:
-        self.groups: list[int] = []
-        self._adopted_at = 0.0
+        self._left_at: dict[int, float] = {}
+        self._kill_at: dict[int, float] = {}
+
+    def __bool__(self) -> bool:
+        return bool(self._left_at or self._kill_at)
 
     def adopt(self, group: int) -> None:
-        if _signal(group, 0):
-            self.groups.append(group)
-            self._adopted_at = time.monotonic()
+        self._left_at[group] = time.monotonic()
 
-    def end_replaced(self) -> None:
-        self.groups = [group for group in self.groups if _signal(group, 0)]
-        if len(self.groups) > 1 and time.monotonic() > self._adopted_at + END_SECONDS:
-            self.end(self.groups[:-1])
-            del self.groups[:-1]
-
-    def end(self, groups: list[int]) -> None:
-        deadline = time.monotonic() + END_SECONDS
-        groups = [group for group in groups if _signal(group, signal.SIGTERM)]
-        while groups and time.monotonic() < deadline:
-            time.sleep(TICK_SECONDS)
-            groups = [group for group in groups if _signal(group, 0)]
-        for group in groups:
+    def step(self, ends_all: bool) -> None:
+        """Sends the signals that are due."""
+        now = time.monotonic()
+        for times in (self._left_at, self._kill_at):
+            for group in [group for group in times if not _signal(group, 0)]:
+                del times[group]
+        lasting = [group for group, at in self._left_at.items() if now > at + END_SECONDS]
+        for group in list(self._left_at) if ends_all else lasting[:-1]:
+            _signal(group, signal.SIGTERM)
+            del self._left_at[group]
+            self._kill_at[group] = now + END_SECONDS
+        for group in [group for group, at in self._kill_at.items() if now > at]:
             _signal(group, signal.SIGKILL)
+            del self._kill_at[group]
 
 
 def _signal(group: int, number: int) -> bool:

@@ -18,6 +18,8 @@ class Demand:
     capacities: Capacities
     is_limited: bool = False
     """Whether ready jobs were seen to be held back."""
+    has_asked: bool = False
+    """Whether it has asked for several tasks since the last look for a limit."""
     _waiting_since: float = inf
     _patience: float = PATIENCE_SECONDS
 
@@ -29,6 +31,7 @@ class Demand:
         cause may also be a slow start.
         """
         needed = max([1, *(self._needed(rows, queues) for queues in self.capacities)])
+        self.has_asked = self.has_asked or needed > 1
         if needed > active or not count(rows, "running"):
             self._waiting_since = inf
             return needed

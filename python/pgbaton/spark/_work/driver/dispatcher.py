@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -43,10 +43,11 @@ class Dispatcher:
     stream: Any
     completed: int = 0
     """As the tasks report it."""
+    end_error: str | None = None
+    """The first failure at the end of a lifespan."""
     _starts: Starts = field(default_factory=Starts)
     _lead_seconds: float = 0.0
     _fatal_error: str | None = None
-    _end_error: str | None = None
 
     def __post_init__(self) -> None:
         self._demands = {database: Demand(self.plan.capacities) for database in self.databases}
@@ -59,11 +60,6 @@ class Dispatcher:
             if not has_work or time.monotonic() >= self.deadline:
                 return state
             self._run()
-
-    def check_ends(self) -> None:
-        """Raises the first failure at the end of a lifespan."""
-        if self._end_error is not None:
-            raise _exception(self._end_error)
 
     def _is_streaming(self) -> bool:
         """Whether the stream may still add jobs. Raises its error if it has failed."""
@@ -90,7 +86,7 @@ class Dispatcher:
                 self.pool.cancel(number)
             self._unregister(*self.pool.active)
         if error := self._fatal_error or (None if self._starts.has_worked else self._starts.error):
-            raise _exception(error)
+            raise task_error(error)
 
     def _dispatch(self) -> None:
         while not self._fatal_error and time.monotonic() < self.deadline:
@@ -110,8 +106,7 @@ class Dispatcher:
                 self.pool.placeholder.hold()
             self.monitor.start_error = self._starts.recent_error(time.monotonic())
             self.monitor.watch(is_idle=not self.pool.active)
-            if self._collect(min(pause, self.deadline - time.monotonic())):
-                self._look_for_limits()
+            self._collect(min(pause, self.deadline - time.monotonic()))
 
     def _start_tasks(self, wanted: int) -> None:
         while len(self.pool.active) < wanted and self._has_room():
@@ -125,25 +120,21 @@ class Dispatcher:
         """How many tasks its jobs need, if more are of use; None if the database is drained."""
         demand = self._demands[database]
         try:
-            if self._has_room() and self._is_due(database):
+            if (has_room := self._has_room()) and self._is_due(database):
                 rows = database.progress()
                 tasks = demand.tasks(rows, len(self.pool.active), time.monotonic())
             else:
                 rows, tasks = database.progress(quick=True), 0
                 demand.note_none()
+                if has_room and demand.has_asked and not demand.is_limited:
+                    # Claims have stopped. If ready jobs are left, something holds them back.
+                    has_ready = count(database.progress(), "ready") > 0
+                    demand.is_limited, demand.has_asked = has_ready and database.due_in() > 0, False
         except psycopg.Error as error:
             if not is_transient(error):
                 raise
             return 0  # the heartbeat logs an outage
         return tasks if count(rows, *UNFINISHED) else None
-
-    def _look_for_limits(self) -> None:
-        """After a task has ended, which it does beside ready jobs if it may not claim them."""
-        for database, demand in self._demands.items():
-            with suppress(psycopg.Error):  # the next look at the demand meets the same error
-                if not demand.is_limited and database.due_in():
-                    has_ready = count(database.progress(), "ready") > 0
-                    demand.is_limited = has_ready and database.due_in() > 0
 
     def _is_due(self, database: Database) -> bool:
         """One task starts ahead, so that a retry need not wait for its worker to start."""
@@ -174,7 +165,7 @@ class Dispatcher:
         self._lead_seconds = LEAD * report.start_seconds or self._lead_seconds
         self.monitor.note(report.notices, report.crashes)
         if report.end_error is not None:
-            self._end_error = self._end_error or report.end_error
+            self.end_error = self.end_error or report.end_error
             self.monitor.warn(report.end_error)
         if report.has_worked or report.crashes:
             self._starts.note_work()
@@ -196,5 +187,6 @@ class Dispatcher:
             database.unregister(*map(self.plan.task_id, tasks))
 
 
-def _exception(error: str) -> PythonException:
+def task_error(error: str) -> PythonException:
+    """What the call raises for the error of a task."""
     return PythonException(printable_lines(error + advice_for(error)))

@@ -55,7 +55,10 @@ class Plan:
         those of a repeated task run other jobs too, so they must not overwrite its output either.
         """
         block, offset = divmod(number, PARTITION_BLOCK)
-        return _pair(_pair(block, self.attempt), worker) * PARTITION_BLOCK + offset
+        rare = _pair(block, self.attempt)
+        # The even blocks keep the ids small where max_jobs restarts a worker very often.
+        own_block = 2 * _pair(rare, worker) - 1 if rare else 2 * worker
+        return own_block * PARTITION_BLOCK + offset
 
     def worker_ids(self, worker_id: str) -> list[str]:
         """The names under which a worker claims."""
