@@ -7,15 +7,16 @@ from types import SimpleNamespace
 
 import pytest
 from drivers import until
-from test_process_tasks import call, client  # noqa: F401
+from test_process_tasks import call, client, logged  # noqa: F401
 
 from pgbaton import JobProgress
 from pgbaton.spark._work.driver.demand import Demand
 from pgbaton.spark._work.driver.dispatcher import Dispatcher
 from pgbaton.spark._work.driver.starts import Starts
-from pgbaton.spark._work.shared.plan import PARTITION_BLOCK, Plan
+from pgbaton.spark._work.shared.plan import PARTITION_BLOCK, Plan, Report
 from pgbaton.spark._work.shared.shipping import TaskState
 from pgbaton.spark._work.shared.spec import WorkerSpec
+from pgbaton.spark._work.task import supervisor
 
 
 def tries(starts, now=0, limit=inf, is_wrong_setup=False):
@@ -25,7 +26,7 @@ def tries(starts, now=0, limit=inf, is_wrong_setup=False):
         if starts.allows(now):
             starts.note_start(now)
             times.append(now)
-            if starts.note_failure("503", now, True, is_wrong_setup):
+            if starts.note_failure(Report(error="503", is_wrong_setup=is_wrong_setup), now, True):
                 break
         now += 1
     return times
@@ -54,7 +55,7 @@ def test_the_hour_starts_again(interruption):
 def test_after_a_failure_one_task_tries_alone_and_others_follow():
     starts = Starts(has_worked=True)
     for _ in range(8):
-        assert not starts.note_failure("503", 0, False, False)
+        assert not starts.note_failure(Report(error="503"), 0, False)
     assert (starts.allows(0.9), starts.allows(1)) == (False, True)
     starts.note_start(1)
     assert (starts.allows(10), starts.allows(11)) == (False, True)
@@ -63,8 +64,29 @@ def test_after_a_failure_one_task_tries_alone_and_others_follow():
 
 
 def test_no_call_gives_up_beside_a_running_task():
+    failed = Report(error="503", is_wrong_setup=True)
     for starts in (Starts(), Starts(has_worked=True)):
-        assert not any(starts.note_failure("503", now, False, True) for now in range(0, 9000, 30))
+        assert not any(starts.note_failure(failed, now, False) for now in range(0, 9000, 30))
+
+
+def test_a_start_that_hangs_is_named_and_counts_as_an_outage(call, client, caplog, monkeypatch):  # noqa: F811
+    class Login:
+        def __call__(self, job):
+            pass
+
+        def __reduce__(self):
+            return eval, ("__import__('threading').Event().wait()",)
+
+    monkeypatch.setattr(supervisor, "SLOW_START_SECONDS", 0)
+    client.enqueue_job("q")
+    hanging = call(Login())
+    until(lambda: hanging.step() and logged(caplog, "the start of lifespan had not finished"))
+    monkeypatch.setattr(supervisor, "LONGEST_OUTAGE", 0)
+    hanging.finish()
+    assert hanging.report.error.startswith("a worker was stopped after")
+    assert (hanging.report.crashes, hanging.report.opening_seconds > 0) == ([], True)
+    for starts in (Starts(), Starts(has_worked=True)):
+        assert starts.note_failure(Report(error="hung", opening_seconds=3600), 4000, True)
 
 
 def rows(**jobs):

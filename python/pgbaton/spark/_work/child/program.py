@@ -178,6 +178,7 @@ class Child:
         stack = AsyncExitStack()
         state = None if make is None else await self._enter(stack, make)
         self._has_started = True
+        self._send("opened")
         yield state
         self._send("closing")
         try:

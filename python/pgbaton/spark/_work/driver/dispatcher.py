@@ -170,11 +170,10 @@ class Dispatcher:
         if report.has_worked or report.crashes:
             self._starts.note_work()
         if report.error is not None:
-            self._note_failed_start(report.error, report.is_wrong_setup)
+            self._note_failed_start(report, report.error)
 
-    def _note_failed_start(self, error: str, is_wrong_setup: bool) -> None:
-        is_alone = not self.pool.active
-        if self._starts.note_failure(error, time.monotonic(), is_alone, is_wrong_setup):
+    def _note_failed_start(self, report: Report, error: str) -> None:
+        if self._starts.note_failure(report, time.monotonic(), is_alone=not self.pool.active):
             cause = "no worker could start for an hour: " if self._starts.has_worked else ""
             self._fatal_error = cause + error
             return

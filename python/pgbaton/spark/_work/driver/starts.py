@@ -5,13 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from math import inf
 
+from pgbaton.spark._work.shared.plan import LONGEST_OUTAGE, Report
+
 FIRST_PAUSE = 1.0
 LONGEST_PAUSE = 30.0
 TRIAL_SECONDS = 10.0
 """After a failed start one task tries alone. If it lasts this long, others follow."""
 MOST_FAILED_STARTS = 4
 """For a call in which no worker has worked, so that a wrong set-up shows quickly."""
-LONGEST_OUTAGE = 3600.0
 
 
 @dataclass
@@ -47,16 +48,17 @@ class Starts:
         """Time in which no worker is needed does not count as an outage."""
         self._failing_since = inf
 
-    def note_failure(self, error: str, now: float, is_alone: bool, is_wrong_setup: bool) -> bool:
+    def note_failure(self, report: Report, now: float, is_alone: bool) -> bool:
         """Returns whether the call gives up, which it never does while another task runs."""
         if not self._is_trial_next:  # tasks that started together share a pause
             self._pause = min(max(FIRST_PAUSE, 2 * self._pause), LONGEST_PAUSE)
-        self.error, self._is_trial_next, self._retry_at = error, True, now + self._pause
-        self._failing_since = min(self._failing_since, now)
+        self.error, self._is_trial_next, self._retry_at = report.error, True, now + self._pause
+        self._failing_since = min(self._failing_since, now - report.opening_seconds)
         self._failures += 1
         if not is_alone:  # the last try must be alone, since tasks compete for connections
             self._failures = min(self._failures, MOST_FAILED_STARTS - 2)
             return False
-        if self.has_worked:
-            return now - self._failing_since >= LONGEST_OUTAGE
-        return is_wrong_setup or self._failures >= MOST_FAILED_STARTS
+        if now - self._failing_since >= LONGEST_OUTAGE:
+            return True
+        is_hopeless = report.is_wrong_setup or self._failures >= MOST_FAILED_STARTS
+        return is_hopeless and not self.has_worked

@@ -17,6 +17,8 @@ LONGEST_PAUSE = 5.0
 LEAD = 2
 """A task starts this many of a worker's start times before a job is due."""
 LOOK_AHEAD = timedelta(minutes=2)
+LONGEST_OUTAGE = 3600.0
+"""A call gives up when no worker could start for so many seconds."""
 PARTITION_BLOCK = 10_000
 
 Capacities = Mapping[tuple[str, ...], int]
@@ -94,6 +96,8 @@ class Report:
     notices: list[Notice] = field(default_factory=list)
     start_seconds: float = 0.0
     """How long its last worker took to start."""
+    opening_seconds: float = 0.0
+    """How long its last worker tried to start, if it never did."""
 
     @classmethod
     def from_json(cls, text: str) -> Report:

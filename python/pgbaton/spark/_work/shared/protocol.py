@@ -46,8 +46,9 @@ class Exit:
     """How the process died, if it did not exit cleanly."""
 
 
-Message = Exit | Notice | dict[int, Any] | Literal["busy", "idle", "closing", "closed", "kept"]
-"""From the child. A dict has additions to accumulators; closing and closed are of the lifespan."""
+Lifespan = Literal["opened", "closing", "closed"]
+Message = Exit | Notice | Lifespan | dict[int, Any] | Literal["busy", "idle", "kept"]
+"""From the child. A dict has additions to accumulators."""
 
 
 def command(module: str, descriptors: Sequence[int], path: Sequence[str]) -> list[str]:

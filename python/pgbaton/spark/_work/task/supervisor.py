@@ -22,10 +22,10 @@ from pgbaton._util.text import sentence
 from pgbaton.client import Client
 from pgbaton.spark._collector import spare_imports
 from pgbaton.spark._work.shared.notices import Notice
-from pgbaton.spark._work.shared.plan import LEAD, Plan, Report, pause_after
+from pgbaton.spark._work.shared.plan import LEAD, LONGEST_OUTAGE, Plan, Report, pause_after
 from pgbaton.spark._work.shared.protocol import Assignment, Exit
 from pgbaton.spark._work.shared.shipping import Pickled, TaskState
-from pgbaton.spark._work.task.worker_process import WorkerProcess
+from pgbaton.spark._work.task.worker_process import SLOW_START, WorkerProcess
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -34,6 +34,8 @@ TICK_SECONDS = 0.05
 CHECK_SECONDS = 0.1
 RETRY_SECONDS = 0.5
 RESTART_SECONDS = 10.0
+SLOW_START_SECONDS = 120.0
+"""The driver warns of a start that takes longer."""
 DRIVER_TIMEOUT = timedelta(seconds=30)
 LATE_CLAIM_SECONDS = 2.0
 """A claim that a process sent just before it died may commit this much later."""
@@ -87,6 +89,7 @@ class Supervisor:
         self._worker_id = ""
         self._crashes: list[Crash] = []
         self._isolated_jobs = 0
+        self._has_warned = False
         self._next_check = self._next_start = 0.0
         self._kill_at = inf  # set when it stops
 
@@ -95,6 +98,7 @@ class Supervisor:
         if self.process is not None and (ended := self.process.poll()) is not None:
             self._report.start_seconds = self.process.start_seconds
             self._report.has_worked |= self.process.has_run_jobs
+            self._report.opening_seconds = self.process.opening_seconds
             self.process = None
             self._note_exit(ended)
         try:
@@ -110,8 +114,10 @@ class Supervisor:
                 log.warning("pgbaton: cannot reach the database, trying again: %s", error)
                 time.sleep(RETRY_SECONDS)
         is_overdue = time.monotonic() > self._kill_at
-        if self.process is not None and is_overdue:
-            self.process.kill()
+        if self.process is not None:
+            self._warn_of_slow_start(self.process)
+            if is_overdue or self.process.opening_seconds > LONGEST_OUTAGE:
+                self.process.kill()
         return self.process is not None or (bool(self._crashes) and not is_overdue)
 
     def close(self) -> None:
@@ -153,6 +159,16 @@ class Supervisor:
             if due_in and self.process.idle_seconds + due_in > longest_idle:
                 self.process.send("retire")
 
+    def _warn_of_slow_start(self, process: WorkerProcess) -> None:
+        if process.opening_seconds > SLOW_START_SECONDS and not self._has_warned:
+            self._has_warned = True
+            self._tell(
+                Notice(
+                    "warning",
+                    f"after {SLOW_START_SECONDS:.0f} s, a worker runs no jobs: {SLOW_START}",
+                )
+            )
+
     def _tell(self, notice: Notice) -> None:
         self._report.notices.append(notice)
         notice.send(self._client, self._plan.driver_id)
@@ -165,6 +181,8 @@ class Supervisor:
         if ended.crash is not None:
             log.warning("pgbaton: worker %s: %s", self._worker_id, ended.crash)
             self._crashes.append(Crash(self._worker_id, ended.crash, time.monotonic()))
+        elif ended.error is not None and time.monotonic() > self._kill_at:
+            self._tell(Notice("warning", ended.error))  # the call was ending anyway
         elif ended.error is not None:
             self._report.is_wrong_setup = ended.is_wrong_setup
             self._note_error(ended.error)

@@ -19,6 +19,9 @@ from pgbaton.spark._work.task.forks import ForkedProcess, fork, module_path
 LEAST_IDLE_SECONDS = 2.0
 """A start also costs a Spark job and what lifespan does, such as a login."""
 MOST_IDLE_SECONDS = 30.0
+SLOW_START = (
+    "its imports or the start of lifespan had not finished. Give calls such as a login a timeout"
+)
 
 _kept: list[tuple[ForkedProcess, Connection]] = []
 """Those whose threads still had work. Later tasks use them, and they end with this process."""
@@ -34,7 +37,7 @@ class WorkerProcess:
         self._started = time.monotonic()
         self._ready_at: float | None = None
         self._idle_since = inf
-        self._is_closing = self._is_kept = False
+        self._has_opened = self._is_closing = self._is_kept = self._is_killed = False
         self._said: Exit | None = None
         _kept[:] = [each for each in _kept if each[0].poll() is None]
         if _kept:
@@ -51,6 +54,11 @@ class WorkerProcess:
         return min(max(LEAST_IDLE_SECONDS, seconds), MOST_IDLE_SECONDS)
 
     @property
+    def opening_seconds(self) -> float:
+        """How long it has been importing or in the start of lifespan; 0 after that."""
+        return 0.0 if self._has_opened else time.monotonic() - self._started
+
+    @property
     def idle_seconds(self) -> float:
         return max(0.0, time.monotonic() - self._idle_since)
 
@@ -61,6 +69,7 @@ class WorkerProcess:
 
     def kill(self) -> None:
         """Kills the worker and the programs that its handlers started."""
+        self._is_killed = True
         if self._process.pid is not None:
             with suppress(ProcessLookupError, PermissionError):
                 os.killpg(self._process.pid, signal.SIGKILL)
@@ -86,6 +95,9 @@ class WorkerProcess:
         self.close()
         if self._said is not None:
             return self._said
+        if self._is_killed and not self._has_opened:
+            seconds = f"{self.opening_seconds:,.0f} s"
+            return Exit(error=f"a worker was stopped after {seconds}: {SLOW_START}")
         self.kill()  # its jobs are about to run again
         how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
         if self._is_closing:
@@ -102,8 +114,8 @@ class WorkerProcess:
         elif isinstance(message, dict):
             for number, term in message.items():
                 self._accumulators[number].add(term)
-        elif message in ("closing", "closed"):
-            self._is_closing = message == "closing"
+        elif message in ("opened", "closing", "closed"):
+            self._has_opened, self._is_closing = True, message == "closing"
         else:
             now = time.monotonic()
             self._ready_at = self._ready_at or now
