@@ -23,6 +23,7 @@ from pgbaton.cli._io import TextClient, progress
 from pgbaton.cli._key_notes import FileNames
 from pgbaton.cli._payload import line_error
 from pgbaton.cli._records import Record
+from pgbaton.cli._tenant_notes import FileTenants
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted, PayloadTooLarge, UnknownQueue
 from pgbaton.models import EnqueueOutcome
@@ -86,7 +87,7 @@ def load(
     """Prints the outcomes after the commit; until then they are kept in a temporary file."""
     counts: Counter[str] = Counter()
     keys = FileNames("key", "is not ordered with")
-    tenants = FileNames("tenant", "shares no turn, limit or pause with")
+    tenants = FileTenants()
     with SpooledTemporaryFile(BATCH_SIZE, "w+", encoding="utf-8") as output:
         with psycopg.connect(dsn, client_encoding="UTF8", prepare_threshold=None) as connection:
             connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED

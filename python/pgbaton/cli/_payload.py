@@ -131,6 +131,7 @@ def line_error(number: int, error: Exception) -> typer.BadParameter:
 
 # Expected types, as Python's errors name them and as JSON does.
 _PASS = {
+    "pass a str, an int or a UUID": "pass text in quotes, or a whole number",
     "pass a str": "pass a string in quotes",
     "pass an int": "pass a whole number, without quotes",
     "pass True or False": "pass true or false",

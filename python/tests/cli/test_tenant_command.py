@@ -62,6 +62,10 @@ def test_a_bad_name_is_refused_with_its_line(run, client):
     assert "tenant: the name '' has 0 bytes" in run("enqueue", "mail", "--tenant", "").stderr
     refused = run("enqueue", "mail", "--jobs", "--lines", "-", input='{}\n{"tenant": ""}')
     assert re.search("line 2: .*tenant: the name", refused.stderr)
+    refused = run(
+        "enqueue", "mail", "--jobs", "--lines", "-", input='{"tenant": 7}\n{"tenant": true}'
+    )
+    assert re.search("line 2: tenant: .*pass text in quotes, or a whole number", refused.stderr)
 
 
 def test_own_limits_say_which_limit_they_lift(run, client):
@@ -123,6 +127,21 @@ def test_spaces_around_a_tenant_are_noted(run, client, way):
     said = run(*enqueue, input="tenant,job_type\na,x\na ,x\na\xa0,x\n").stderr
     assert "line 3: the tenant has spaces around it" in said
     assert "the tenant 'a' (2 jobs have such tenants)" in said
+
+
+@pytest.mark.parametrize(
+    ("other", "is_noted"),
+    [
+        *((name, True) for name in ("ZOË", "Zoe\u0308", "\uff3aoë", "Zoë.", "Zo\u200bë")),
+        *((name, False) for name in ("Zoë", "Zoe", "Zoë ")),
+    ],
+)
+def test_names_that_look_alike_are_noted_and_kept(run, client, other, is_noted):
+    client.set_tenant_mode("mail")
+    enqueue = ("enqueue", "mail", "--file", "-", "--format", "csv", "--tenant-field", "shop")
+    said = run(*enqueue, input=f"shop,n\nZoë,1\n{other},2\n").stderr
+    assert bool(re.search(r"line 3: the tenant .* looks like 'Zo\\xeb'", said)) == is_noted
+    assert {tenant.name for tenant in client.list_tenants("mail")} == {"Zoë", other}
 
 
 @pytest.mark.slow

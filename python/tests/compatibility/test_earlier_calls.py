@@ -22,8 +22,8 @@ def test_enqueue_jobs_converts_the_fields_of_a_job(conn):
     assert (first.job_type, first.tags, first.headers) == ("1.5", ["5", "true"], {"a": "b"})
     assert (first.priority, first.max_attempts) == (5, 2)
     assert client.job_id_of("orders", "8") == first.id
-    with pytest.raises(TypeError, match="singleton_key: 7 is not a string"):
-        client.retry_jobs("orders", {"singleton_key": 7})
+    with pytest.raises(TypeError, match=r"singleton_key: 7\.5 is not a string"):
+        client.retry_jobs("orders", {"singleton_key": 7.5})
 
 
 def test_job_lines_may_have_numeric_keys(dsn, conn):
