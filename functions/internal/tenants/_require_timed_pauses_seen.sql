@@ -7,7 +7,7 @@ as $$
 declare
     v_snapshot constant pg_snapshot := pg_current_snapshot();
     v_first constant bigint := pg_snapshot_xmax(v_snapshot)::text::bigint;
-    v_last bigint := pg_sequence_last_value('pgbaton.pause_xid_seq');
+    v_last bigint := coalesce(pg_sequence_last_value('pgbaton.pause_xid_seq'), 0);
     v_now constant timestamptz := pgbaton._now();
     v_xids xid8[];
     v_count bigint;
