@@ -9,7 +9,6 @@ declare
     v_spent integer[] := '{}';
     v_ring_ids integer[] := '{}';  -- the rings whose watermarks are raised
     v_next_at timestamptz;
-    v_joint record;
 begin
     foreach v_turn in array turns loop
         if v_turn.ring_id is null and v_turn.is_spent then
@@ -39,7 +38,10 @@ begin
     if cardinality(v_spent) < cardinality(v_ended) then
         with ended as materialized (
             -- A tenant that got less than the others goes before them next time.
-            select nextval('pgbaton.position_seq') as position, u.ring_id, u.lane_id
+            select u.ring_id, u.lane_id, case
+                when u.ring_id is null then pgbaton._move_joint_turn(u.lane_id)
+                else nextval('pgbaton.position_seq')
+            end as position
             from unnest(v_ended) with ordinality as u
             where u.lane_id <> all (v_spent)
             order by u.jobs, u.ordinality
@@ -56,16 +58,9 @@ begin
                 ) as o
                 where e.ring_id is not null
             ))
-        ), inserted as (
-            insert into pgbaton.turn (position, ring_id, lane_id)
-            select e.position, e.ring_id, e.lane_id from ended as e where e.ring_id is not null
         )
-        select array_agg(e.lane_id) as lane_ids, array_agg(e.position) as positions into v_joint
-        from ended as e where e.ring_id is null;
-        if v_joint.lane_ids is not null then
-            perform pgbaton._move_joint_turn(u.lane_id, u.position)
-            from unnest(v_joint.lane_ids, v_joint.positions) as u (lane_id, position);
-        end if;
+        insert into pgbaton.turn (position, ring_id, lane_id)
+        select e.position, e.ring_id, e.lane_id from ended as e where e.ring_id is not null;
     end if;
     if v_ring_ids <> '{}' then
         perform pgbaton._advance_ring(r.id) from unnest(v_ring_ids) as r (id);

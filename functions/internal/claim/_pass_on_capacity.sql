@@ -14,7 +14,7 @@ begin
         where l.id = any (lane_ids) and case
             when l.queue_id <> all (v_queue_ids) then false
             when l.ring_id is null then true
-            else (pgbaton._tenant_capacity(l.queue_id, l.tenant, v_now)).held_by is null
+            else pgbaton._is_tenant_open(l.queue_id, l.tenant, v_now)
         end
     );
     if lane_ids <> '{}' then

@@ -27,7 +27,7 @@ declare
     v_page_size integer := 8;
     v_rows integer;
     v_turns cursor for
-        select t.*, l.* from (
+        select t.*, l.*, h.* from (
             select n.* from pgbaton._next_turns(
                 queue_id, priority, ring_ids, open_ids, tags, passed, v_after, v_page_size
             ) as n
@@ -58,7 +58,10 @@ declare
                 )
             end
             offset 0
-        ) as l on true;
+        ) as l on true
+        left join lateral (
+            select n.* from pgbaton._tenant_lane_head(t.lane_id, v_event_floor) as n where l.is_only_lane offset 0
+        ) as h on true;
     v_first bigint;  -- the position of the first turn that was served
     v_served text[] := '{}';
     v_is_admitted boolean;  -- by the limits of the queue
@@ -88,7 +91,7 @@ begin
             v_usage := null;
             v_is_busy := false;
             if v_is_limited and not v_turn.is_paused then
-                if v_turn.is_only_lane and not pgbaton._has_head(v_turn.lane_id, v_event_floor) then
+                if v_turn.is_only_lane and v_turn.head is null then
                     v_capacity := 0;
                 else
                     -- No tenant loses its turn because the queue is full. From here on, no limit can change.
@@ -127,7 +130,8 @@ begin
                 v_lane_ids := v_own.lane_ids;
             end if;
             v_picked := pgbaton._pick_for_tenant(
-                v_lane_ids, is_plain, limited_ids, v_wanted, free, worker_id, v_event_floor, v_serves_one
+                v_lane_ids, v_turn.watermark, v_turn.start, v_turn.head, is_plain, limited_ids, v_wanted, free,
+                worker_id, v_event_floor, v_serves_one
             );
             jobs := jobs + v_picked.jobs;
             plain_last_ids := plain_last_ids || v_picked.plain_last_ids;
@@ -151,7 +155,7 @@ begin
                     v_locks
                 );
             end if;
-            if v_picked.jobs = 0 or v_picked.jobs < v_wanted and v_picked.lanes_read = cardinality(v_lane_ids) then
+            if v_wanted = 0 or v_picked.jobs < v_wanted and v_picked.lanes_read = cardinality(v_lane_ids) then
                 passed := passed || v_lane_ids;
             else
                 passed := passed || v_picked.short_ids;

@@ -26,10 +26,18 @@ begin
         queue_ids, v_queues.plain_ids, job_types, tags, pgbaton._event_floor(), types_by_queue
     );
     if 0 > any (v_lanes.lane_ids) then
-        -- An estimate: the jobs of the first eight turns of a ring, and one for each further turn.
-        select count(*) into v_turns from unnest(v_lanes.lane_ids) as r (id)
-        cross join lateral (select from pgbaton._ring_turns(r.id, tags) offset 8 limit v_enough) as t
-        where r.id < 0;
+        -- An estimate: the jobs of the first eight turns of a ring, and one for each further turn or joint turn.
+        select count(*) into v_turns from (
+            select from unnest(v_lanes.lane_ids) as r (id)
+            cross join lateral (select from pgbaton._ring_turns(r.id, tags) offset 8 limit v_enough) as t
+            where r.id < 0
+            union all
+            select from pgbaton._ring_groups(v_lanes.lane_ids) as g
+            cross join lateral (
+                select from pgbaton._next_turns(g.queue_id, g.priority, g.ring_ids, '{}', tags, '{}', 0, 8 + v_enough)
+                offset 8
+            ) as t
+        ) as further;
         v_lanes := pgbaton._open_lanes(v_lanes, tags, 8);
     end if;
     select least(wanted, (coalesce(sum(c.size), 0) + v_turns - batch_size) / 3) into jobs

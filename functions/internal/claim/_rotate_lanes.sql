@@ -47,7 +47,12 @@ begin
             ) as n
             where n.needs_turn or n.was_served or u.id = any (own_ids)
             union all
-            select v_unread + 0.5, row(null, v_joined_ids[1], jobs, true, is_held, null)::pgbaton.taken_turn
+            select
+                case  -- the joint turn rotates with the lanes outside it
+                    when v_joined_ids && lane_ids[:lanes_read] then v_unread + 0.5
+                    else array_position(v_lane_ids, v_joined_ids[1])
+                end,
+                row(null, v_joined_ids[1], jobs, true, is_held, null)::pgbaton.taken_turn
             where v_joined_ids is not null
         ) as t
         order by t.ordinal

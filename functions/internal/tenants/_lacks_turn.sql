@@ -17,7 +17,7 @@ begin
             order by j.tenant desc, j.queue_id desc, j.position desc
             limit 1 offset 0
         ) then false
-        when (pgbaton._tenant_capacity(lane.queue_id, lane.tenant, at)).jobs = 0 then false
+        when not pgbaton._is_tenant_open(lane.queue_id, lane.tenant, at) then false
         else not exists (
             select from pgbaton._deferred_until(lane.queue_id, lane.id, '-infinity') as d where d.due_at <= at
         )

@@ -1,10 +1,9 @@
--- Moves the newest joint turn that begins with this lane to a new position, unless it is locked.
-create or replace function pgbaton._move_joint_turn(lane_id integer, to_position bigint)
-returns void
+-- Moves the newest joint turn that begins with this lane behind all turns, unless it is locked.
+create or replace function pgbaton._move_joint_turn(lane_id integer, out new_position bigint)
 language plpgsql volatile
 as $$
 begin
-    update pgbaton.joint_turn as j set position = to_position
+    update pgbaton.joint_turn as j set position = nextval('pgbaton.position_seq')
     where j.ctid = (
         select o.ctid from pgbaton.lane as l
         cross join lateral (
@@ -15,6 +14,7 @@ begin
             for update skip locked
         ) as o
         where l.id = lane_id
-    );
+    )
+    returning j.position into new_position;
 end;
 $$;

@@ -8,67 +8,11 @@ create or replace function pgbaton._tenant_capacity(
 language plpgsql stable
 as $$
 declare
-    v_limit record;
-    v_lane_ids integer[];
-    v_window interval;
-    v_used bigint;
+    v_capacity constant record := pgbaton._count_capacity(queue_id, tenant, at, reads_lanes => true);
 begin
-    select m.*, (select p.ends_at from pgbaton._paused_until(k.queue_id, k.tenant, at) as p) as paused_until
-    into v_limit
-    from (select _tenant_capacity.queue_id, _tenant_capacity.tenant) as k
-    left join lateral pgbaton._tenant_limit(k.queue_id, k.tenant) as m on true;
-    if v_limit.paused_until is not null then
-        jobs := 0;
-        held_by := 'pause';
-        next_at := v_limit.paused_until;
-        return;
-    elsif v_limit.queue_id is null then
-        return;
-    end if;
-
-    usage := pgbaton._tenant_usage(queue_id, tenant);
-    v_lane_ids := array(select t.id from pgbaton._tenant_lanes(queue_id, tenant) as t (id));
-    if v_limit.max_running is null then
-        usage.lease_tokens := '{}';
-    else
-        select
-            greatest(v_limit.max_running - coalesce(sum(h.jobs), 0), 0), coalesce(array_agg(t.token), '{}'),
-            coalesce(array_agg(t.token) filter (
-                where t.token = any (usage.early_tokens) or not v_lane_ids <@ usage.lane_ids
-            ), '{}')
-        into jobs, usage.lease_tokens, usage.early_tokens
-        from unnest(usage.lease_tokens) as t (token)
-        cross join lateral (
-            select sum(s.hi - s.lo + 1) as jobs from pgbaton.span as s
-            where s.lease_token = t.token and (s.lease_until is not null and s.lane_id = any (v_lane_ids)) is true
-        ) as h
-        where h.jobs > 0;
-    end if;
-    if not (v_lane_ids <@ usage.lane_ids and v_lane_ids @> usage.lane_ids) then  -- new lanes come last
-        usage.lane_ids := array(
-            select l.id from unnest(v_lane_ids) as l (id) order by array_position(usage.lane_ids, l.id), l.id desc
-        );
-    end if;
-    if jobs = 0 then
-        held_by := 'max_running';
-    elsif v_limit.rate_count is not null then
-        v_window := make_interval(secs => extract(epoch from v_limit.rate_interval));
-        select f.expires_at, l.total - f.total + f.jobs - (
-            select coalesce(sum(s.refunded), 0) from pgbaton.tenant_start as s
-            where s.queue_id = f.queue_id and s.tenant = f.tenant and s.started_at >= f.started_at and s.refunded > 0
-        )
-        into next_at, v_used
-        from (
-            select s.* from pgbaton.tenant_start as s
-            where s.queue_id = _tenant_capacity.queue_id and s.tenant = _tenant_capacity.tenant
-                and s.started_at > at - v_window
-            order by s.queue_id, s.tenant, s.started_at, s.total
-            limit 1
-        ) as f
-        cross join lateral pgbaton._last_tenant_start(f.queue_id, f.tenant) as l;
-        jobs := least(jobs, greatest(v_limit.rate_count - coalesce(v_used, 0), 0));
-        held_by := case when jobs = 0 then 'rate' end;
-        next_at := case when jobs = 0 then next_at end;
-    end if;
+    jobs := v_capacity.jobs;
+    held_by := v_capacity.held_by;
+    next_at := v_capacity.next_at;
+    usage := v_capacity.usage;
 end;
 $$;
