@@ -1,8 +1,8 @@
 -- Workers that sent a heartbeat in the last day, are idle or hold jobs, and how many jobs each holds. A
 -- queue-restricted role sees the workers that hold jobs of its queues or are restricted to them. A name appears once
 -- for each set of granted queues. asleep_at: since when the worker has been waiting for a notification. silent_for: the
--- time since its last heartbeat, by the server's clock. queues: those whose jobs it holds or waits for. Reads all
--- leased jobs.
+-- time since its last heartbeat, by the server's clock. queues: those whose jobs it holds or waits for. is_silent:
+-- its last heartbeat is over two minutes old; health warns if such a worker holds jobs. Reads all leased jobs.
 -- queue: only workers that hold its jobs, are idle and wait for them, or are restricted to it. Raises PB001 or PB009.
 create or replace function pgbaton.list_workers(queue text default null)
 returns setof pgbaton.worker_info
@@ -44,7 +44,8 @@ begin
                 and (v_visible is null or q.id = any (v_visible))
                 and (coalesce(w.queue_ids, '{}') = '{}' or q.id = any (w.queue_ids))
             order by q.name
-        )
+        ),
+        pgbaton._is_silent(w.heartbeat_at, pgbaton._now())
     from (
         select b.worker_id from pgbaton.worker as b
         union

@@ -21,7 +21,11 @@ begin
         raise exception using
             errcode = 'PB003',
             message = format('job %s waits for no other job', job_id),
-            hint = format('Call pgbaton.why_not_running(%s) for details.', job_id);
+            hint = case
+                when v_span.run_at > pgbaton._now()
+                    then format('To end its delay, call pgbaton.reschedule_job(%L, %s). ', queue, job_id)
+                else ''
+            end || format('Call pgbaton.why_not_running(%s) for details.', job_id);
     end if;
     delete from pgbaton.job_wait as w where w.child_id = stop_waiting.job_id;
     perform pgbaton._reschedule_spans(array[v_span], greatest(v_wait.run_at, pgbaton._now()));

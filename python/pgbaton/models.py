@@ -393,6 +393,17 @@ class TenantInfo:
 
 
 @dataclass(frozen=True, slots=True)
+class TenantFailures:
+    """How many jobs of a tenant are in trouble."""
+
+    name: str
+    retrying: int
+    """Jobs that have used an attempt and wait for another."""
+    failed: int
+    """Dead letters."""
+
+
+@dataclass(frozen=True, slots=True)
 class PausedKeyInfo:
     """A paused key: none of its jobs is claimed."""
 
@@ -791,6 +802,8 @@ class WorkerInfo:
     """Time since its last heartbeat, by the clock of the server."""
     queues: list[str] | None = None
     """The queues whose jobs it holds or waits for."""
+    is_silent: bool = False
+    """Whether it has sent heartbeats, but none in the last two minutes."""
 
 
 @dataclass(frozen=True, slots=True)

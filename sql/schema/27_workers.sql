@@ -192,8 +192,10 @@ create type pgbaton.worker_info as (
     running_jobs bigint,
     asleep_at timestamptz,
     silent_for interval,
-    queues text[]
+    queues text[],
+    is_silent boolean
 );
 comment on type pgbaton.worker_info is
 'A worker. The columns from its heartbeats are null if it sends none; asleep_at: since when it waits to be
-notified; silent_for: time since its last heartbeat; queues: those whose jobs it holds or waits for.';
+notified; silent_for: time since its last heartbeat; queues: those whose jobs it holds or waits for;
+is_silent: it has stopped sending heartbeats.';

@@ -23,7 +23,7 @@ declare
         );
 begin
     select count(*) into v_stale from pgbaton.worker as w
-    where w.heartbeat_at < at - interval '2 minutes' and exists (
+    where pgbaton._is_silent(w.heartbeat_at, at) and exists (
         select from pgbaton.held_span as s
         where s.worker_id = w.worker_id
             and (w.queue_ids = '{}' or s.queue_id = any (w.queue_ids))

@@ -45,6 +45,9 @@ begin
     raise exception using
         errcode = 'PB003',
         message = format('job %s is %s, which %s does not accept', job_id, pgbaton._state_of(job_id), call),
-        hint = format('Call pgbaton.why_not_running(%s) for details.', job_id);
+        hint = case action
+            when 'operate' then pgbaton._why_refused(job_id, call)
+            else format('Call pgbaton.why_not_running(%s) for details.', job_id)
+        end;
 end;
 $$;

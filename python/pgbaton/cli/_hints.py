@@ -15,17 +15,21 @@ COMMANDS = {
     "create_fifo_queue": "queue create --policy fifo",
     "create_queue": "queue create",
     "create_schedule": "schedule create",
+    "delete_jobs": "job delete --for-good",
     "drop_schedule": "schedule delete",
     "enqueue_job": "enqueue",
     "enqueue_jobs": "enqueue --jobs",
+    "get_job": "job show",
     "get_tenant_mode": "queue tenants",
     "job_dependencies": "job show",
     "list_dead_jobs": "dlq list",
     "list_queues": "queue list",
     "list_schedules": "schedule list",
     "list_tenants": "queue tenants",
+    "mark_worker_unresponsive": "worker release",
     "pause_queue": "queue pause",
     "purge_dead_jobs": "dlq purge",
+    "reschedule_job": "job reschedule",
     "resume_key": "queue resume",
     "resume_queue": "queue resume",
     "resume_tenant": "queue tenants --resume",
@@ -52,6 +56,9 @@ OPTIONS = {
 # arbitrary text.
 ARGUMENT = r" ?(?:E?'(?:[^']|''){0,2100}'|[\w…%$]{1,63})"
 CALL = re.compile(rf"\b(?:pgbaton\.)?(\w{{1,63}})\(((?:{ARGUMENT}(?:,{ARGUMENT}){{0,4}})?)\)")
+ONE_ID = re.compile(r"\(job_ids => array\[(\d{1,19})\]\)")
+TWICE = re.compile(r"(`pgbaton [a-z ]{1,40}`) and \1 show\b")
+"""Two functions that have one command."""
 NO_DATABASE = "Neither --dsn nor PGBATON_DSN is given: name the database with one of them."
 
 
@@ -76,7 +83,7 @@ WITHOUT_HINTS = {"42501": NO_RIGHTS, "25006": READ_ONLY}
 def in_commands(hint: str) -> str:
     for argument, option in OPTIONS.items():
         hint = hint.replace(argument, option)
-    return CALL.sub(_command, hint)
+    return TWICE.sub(r"\1 shows", CALL.sub(_command, ONE_ID.sub(r"(\1)", hint)))
 
 
 def _command(call: re.Match[str]) -> str:
@@ -89,7 +96,7 @@ def _command(call: re.Match[str]) -> str:
         given.insert(1, "--key")
     elif function == "set_fifo_mode":
         del given[1:]
-    elif command.startswith("queue tenants"):  # takes the queue and the tenant
+    elif command.startswith(("queue tenants", "worker")):  # all arguments are names
         if any(word.lstrip("'").startswith("-") for word in given):
             given.insert(0, "--")
     elif len(given) == 2:

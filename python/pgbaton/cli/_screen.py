@@ -289,8 +289,7 @@ def name_of(row: LiveStat | BlockedKey) -> tuple[str, str | None]:
 
 def is_alive(worker: WorkerInfo) -> bool:
     """Whether the worker sent a heartbeat recently, or still holds jobs."""
-    silent_for = worker.silent_for
-    return worker.running_jobs > 0 or (silent_for is not None and silent_for < timedelta(minutes=2))
+    return worker.running_jobs > 0 or (worker.heartbeat_at is not None and not worker.is_silent)
 
 
 def _rate(value: float | None) -> str:

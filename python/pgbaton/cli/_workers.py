@@ -10,9 +10,11 @@ import threading
 import time
 import traceback
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import asdict
 from datetime import datetime
 from enum import StrEnum
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Annotated, Any, NoReturn
 
 import psycopg
@@ -24,8 +26,21 @@ from pgbaton._connection.transient import is_conflict, is_transient
 from pgbaton._runtime.system.restart import restart, run_reloading
 from pgbaton._util.text import printable, sentence
 from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
-from pgbaton.cli._io import AsJson, Dsn, MaybeQueue, client_of, print_answer, print_rows
+from pgbaton.cli._filters import jobs_text
+from pgbaton.cli._io import (
+    AsJson,
+    Dsn,
+    MaybeQueue,
+    Yes,
+    client_of,
+    confirm,
+    print_answer,
+    print_done,
+    print_json,
+    print_rows,
+)
 from pgbaton.cli._stop import Stop
+from pgbaton.cli._text import duration
 
 if TYPE_CHECKING:
     from pgbaton import Client
@@ -34,6 +49,10 @@ if TYPE_CHECKING:
 
 STOP_TIMEOUT = 10
 """Seconds that maintain waits for its last call after a stop signal."""
+REPEATS = (
+    "They run again, or fail if that was their last attempt. Work that it has done is repeated,"
+    " and if it is still running them, they run twice at once and out of their key's order."
+)
 
 
 class LogLevel(StrEnum):
@@ -118,11 +137,19 @@ def broken(module_name: str) -> NoReturn:
 
 
 def list_(queue: MaybeQueue = None, dsn: Dsn = "", as_json: AsJson = False) -> None:
-    """Workers that sent heartbeats or hold jobs."""
+    """Workers that sent heartbeats or hold jobs.
+
+    The status `silent` marks one whose last heartbeat is over two minutes old.
+    """
     with client_of(dsn) as client:
-        rows = client.list_workers(queue)
+        workers = client.list_workers(queue)
+    if as_json:
+        print_json(workers)
+        return
+    rows = [SimpleNamespace(**asdict(w), status="silent" if w.is_silent else None) for w in workers]
     columns = [
         "worker_id",
+        "status",
         "queues",
         "running_jobs",
         "capacity",
@@ -132,9 +159,43 @@ def list_(queue: MaybeQueue = None, dsn: Dsn = "", as_json: AsJson = False) -> N
         "started_at",
     ]
     print_rows(rows, columns, as_json, "no workers")
+    if any(worker.is_silent and worker.running_jobs for worker in workers):
+        hint = "if it is dead, use `pgbaton worker release WORKER`"
+        say(f"note: a silent worker holds jobs; {hint}", "yellow")
 
 
-COMMANDS: list[Callable[..., Any]] = [run, list_]
+def release(
+    worker: Annotated[str, typer.Argument(help="Id of the worker, as worker list shows it.")],
+    yes: Yes = False,
+    dsn: Dsn = "",
+    as_json: AsJson = False,
+) -> None:
+    """Take the jobs from a dead worker, without waiting for their leases to expire.
+
+    They run again, or fail if that was their last attempt. If the worker is alive, they run twice.
+    """
+    with client_of(dsn) as client:
+        confirm(f"Release the jobs of worker {worker}?{_last_sign(client, worker)} {REPEATS}", yes)
+        count = client.mark_worker_unresponsive(worker)
+    print_done({"worker_id": worker, "released": count}, f"released {jobs_text(count)}", as_json)
+    if count == 0:
+        say("hint: `pgbaton worker list` shows which workers hold jobs.")
+
+
+def _last_sign(client: Client, worker_id: str) -> str:
+    """A sentence on what is known about the worker; empty for a role that may not monitor."""
+    with suppress(psycopg.errors.InsufficientPrivilege):
+        for worker in client.list_workers():
+            if worker.worker_id == worker_id:
+                holds = f" It holds {jobs_text(worker.running_jobs)}"
+                if worker.silent_for is None:
+                    return f"{holds} and sends no heartbeats, so it may be alive."
+                state = "is silent" if worker.is_silent else "seems alive"
+                return f"{holds} and {state}: last heartbeat {duration(worker.silent_for)} ago."
+    return ""
+
+
+COMMANDS: list[Callable[..., Any]] = [run, list_, release]
 
 
 def maintain(

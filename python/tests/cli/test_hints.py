@@ -18,7 +18,6 @@ from pgbaton.cli._app import COMMANDS, GROUPS, name_of
 ONLY_SQL = {
     "ended_jobs_offset",
     "grant_queue",
-    "mark_worker_unresponsive",
     "pg_drop_replication_slot",
     "pg_terminate_backend",
     "repair_sequences",
@@ -56,6 +55,7 @@ def reasons() -> list[str]:
 
 def test_every_function_that_is_named_becomes_a_command() -> None:
     texts = [*reasons(), *hints(), *advice()]
+    texts = [_hints.ONE_ID.sub("()", text) for text in texts]
     named = {name for text in texts for name, _ in _hints.CALL.findall(text)}
     left = {n for text in texts for n, _ in _hints.CALL.findall(_hints.in_commands(text))}
     assert left == ONLY_SQL

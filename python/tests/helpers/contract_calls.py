@@ -96,6 +96,11 @@ def limit_tenants(client: Client) -> None:
     client.set_tenant_limits("fair", "b", rate_count=5, rate_interval="1 minute")
     mode = client.get_tenant_mode("fair")
     assert (mode.has_tenants, mode.max_running, mode.paused_until) == (True, 3, None)
+    client.enqueue_job("fair", tenant="a", max_attempts=1)
+    [job] = client.claim_job_batch("worker", ["fair"])
+    client.fail_job(job.id, "no", job.lease_token)
+    assert [(one.name, one.failed) for one in client.tenant_failures("fair")] == [("a", 1)]
+    client.skip_job("fair", job.id)
     client.pause_tenant("fair", "b", timedelta(hours=1))
     [tenant] = client.list_tenants("fair", after="a", max_rows=1)
     assert (tenant.name, tenant.held_by, tenant.rate_interval) == (
