@@ -16,7 +16,7 @@ from pgbaton.spark._work.driver.starts import Starts
 from pgbaton.spark._work.shared.plan import PARTITION_BLOCK, Plan, Report
 from pgbaton.spark._work.shared.shipping import TaskState
 from pgbaton.spark._work.shared.spec import WorkerSpec
-from pgbaton.spark._work.task import supervisor
+from pgbaton.spark._work.task import supervisor, worker_process
 
 
 def tries(starts, now=0, limit=inf, is_wrong_setup=False):
@@ -87,6 +87,25 @@ def test_a_start_that_hangs_is_named_and_counts_as_an_outage(call, client, caplo
     assert (hanging.report.crashes, hanging.report.opening_seconds > 0) == ([], True)
     for starts in (Starts(), Starts(has_worked=True)):
         assert starts.note_failure(Report(error="hung", opening_seconds=3600), 4000, True)
+
+
+def test_a_worker_stays_for_jobs_that_come_at_a_steady_rate(monkeypatch):
+    now, pipe = 0, SimpleNamespace(send_bytes=len)
+    monkeypatch.setattr(worker_process, "time", SimpleNamespace(monotonic=lambda: now))
+    monkeypatch.setattr(worker_process, "fork", lambda: (None, pipe))
+    worker = worker_process.WorkerProcess(SimpleNamespace(accumulators={}), print)
+    for start in (4, 8, 12):
+        worker._note("idle")
+        now = start - 1
+        assert not worker.has_idled_enough(due_in=1)
+        now = start
+        assert not worker.has_idled_enough(due_in=4), "it has claimed, and not yet said so"
+        worker._note("busy")
+    worker._note("idle")
+    now = 15
+    assert not worker.has_idled_enough(due_in=60)
+    now = 16
+    assert worker.has_idled_enough(due_in=59)
 
 
 def rows(**jobs):

@@ -22,7 +22,7 @@ from pgbaton._util.text import sentence
 from pgbaton.client import Client
 from pgbaton.spark._collector import spare_imports
 from pgbaton.spark._work.shared.notices import Notice
-from pgbaton.spark._work.shared.plan import LEAD, LONGEST_OUTAGE, Plan, Report, pause_after
+from pgbaton.spark._work.shared.plan import LONGEST_OUTAGE, Plan, Report, pause_after
 from pgbaton.spark._work.shared.protocol import Assignment, Exit
 from pgbaton.spark._work.shared.shipping import Pickled, TaskState
 from pgbaton.spark._work.task.worker_process import SLOW_START, WorkerProcess
@@ -153,10 +153,7 @@ class Supervisor:
             assignment = Assignment(spec, dsn, task, self._worker_id, self._isolated_jobs)
             self.process = WorkerProcess(assignment, self._tell)
         elif self.process and self.process.idle_seconds > self.process.start_seconds:
-            # It stays for a job that is due so soon that the driver would replace it at once.
-            due_in = self._plan.due_in(self._client, task_id)
-            longest_idle = (1 + LEAD) * self.process.start_seconds
-            if due_in and self.process.idle_seconds + due_in > longest_idle:
+            if self.process.has_idled_enough(self._plan.due_in(self._client, task_id)):
                 self.process.send("retire")
 
     def _warn_of_slow_start(self, process: WorkerProcess) -> None:

@@ -13,12 +13,15 @@ from multiprocessing.connection import Connection
 from pyspark import cloudpickle
 
 from pgbaton.spark._work.shared.notices import Notice
+from pgbaton.spark._work.shared.plan import LEAD
 from pgbaton.spark._work.shared.protocol import CRASH, Assignment, Exit, Message, Request
 from pgbaton.spark._work.task.forks import ForkedProcess, fork, module_path
 
 LEAST_IDLE_SECONDS = 2.0
 """A start also costs a Spark job and what lifespan does, such as a login."""
 MOST_IDLE_SECONDS = 30.0
+BUSY_SECONDS = 0.5
+"""How long a worker may take to say that it has claimed a job."""
 SLOW_START = (
     "its imports or the start of lifespan had not finished. Give calls such as a login a timeout"
 )
@@ -36,7 +39,7 @@ class WorkerProcess:
         self._on_notice = on_notice
         self._started = time.monotonic()
         self._ready_at: float | None = None
-        self._idle_since = inf
+        self._idle_since = self._retire_at = inf
         self._has_opened = self._is_closing = self._is_kept = self._is_killed = False
         self._said: Exit | None = None
         _kept[:] = [each for each in _kept if each[0].poll() is None]
@@ -61,6 +64,16 @@ class WorkerProcess:
     @property
     def idle_seconds(self) -> float:
         return max(0.0, time.monotonic() - self._idle_since)
+
+    def has_idled_enough(self, due_in: float) -> bool:
+        """It stays for a job that is due so soon that the driver would replace it at once.
+
+        The next job may also be far because this worker has just claimed one, and not yet said so.
+        """
+        now = time.monotonic()
+        is_far = due_in and self.idle_seconds + due_in > (1 + LEAD) * self.start_seconds
+        self._retire_at = min(self._retire_at, now + BUSY_SECONDS) if is_far else inf
+        return now >= self._retire_at
 
     def send(self, message: Assignment | Request | list[str]) -> None:
         """A list is the module path for the next assignment."""
@@ -120,6 +133,7 @@ class WorkerProcess:
             now = time.monotonic()
             self._ready_at = self._ready_at or now
             self._idle_since = now if message == "idle" else inf
+            self._retire_at = inf
             self.has_run_jobs = self.has_run_jobs or message == "busy"
 
 
