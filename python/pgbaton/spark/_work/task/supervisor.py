@@ -153,7 +153,8 @@ class Supervisor:
             assignment = Assignment(spec, dsn, task, self._worker_id, self._isolated_jobs)
             self.process = WorkerProcess(assignment, self._tell)
         elif self.process and self.process.idle_seconds > self.process.start_seconds:
-            if self.process.has_idled_enough(self._plan.due_in(self._client, task_id)):
+            due_in = self._plan.due_in(self._client, task_id)
+            if self.process.has_idled_enough(due_in):
                 self.process.send("retire")
 
     def _warn_of_slow_start(self, process: WorkerProcess) -> None:
