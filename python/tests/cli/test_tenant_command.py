@@ -65,7 +65,8 @@ def test_a_bad_name_is_refused_with_its_line(run, client):
     refused = run(
         "enqueue", "mail", "--jobs", "--lines", "-", input='{"tenant": 7}\n{"tenant": true}'
     )
-    assert re.search("line 2: tenant: .*pass text in quotes, or a whole number", refused.stderr)
+    said = re.sub(r"[│\s]+", " ", refused.stderr)
+    assert "line 2: tenant: True is not a string: pass text in quotes, or a whole number" in said
 
 
 def test_own_limits_say_which_limit_they_lift(run, client):
