@@ -121,6 +121,13 @@ def test_other_pauses_do_not_disturb_the_claim(db, worker, open_session, job, le
     assert db.one("select count(*) from pgbaton.timed_pause") == 3
 
 
+def test_a_limit_without_any_pause_does_not_disturb_the_claim(db, worker, job):
+    db.rows("select pgbaton.set_tenant_limits('other', max_running => 1)")
+    take_snapshot(worker, "repeatable read")
+    assert worker.rows(CLAIM) == [(job,)]
+    worker.commit()
+
+
 def test_a_database_restored_from_an_older_server_works_alike(db, worker, job):
     db.rows("select setval('pgbaton.pause_xid_seq', pg_current_xact_id()::text::int8 + 5000000000)")
     db.rows("select pgbaton.pause_tenant('q', 'b', '1 h')")
