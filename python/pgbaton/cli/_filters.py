@@ -15,6 +15,7 @@ from pgbaton._serde.arguments import JobSearch, with_tenant
 from pgbaton._serde.json_text import JsonText, write
 from pgbaton._tenants import DEFAULT_TENANT
 from pgbaton.cli._errors import fail, say
+from pgbaton.cli._instead import hint_at_other_action
 from pgbaton.cli._io import confirm, instant, print_done, progress
 from pgbaton.cli._payload import parse
 from pgbaton.client import Client
@@ -180,9 +181,11 @@ def act(
         count = sum(step.done for step in steps)
         if dry_run:
             print_done({"jobs": count}, f"would {action} {jobs_text(count)}", as_json)
-            return
-        if count == 0:
+        elif count == 0:
             print_done({what: 0, "passed_over": 0}, "no matching jobs", as_json)
+        if count == 0:
+            hint_at_other_action(client, action, search)
+        if dry_run or count == 0:
             return
         confirm(f"{action.capitalize()} {jobs_text(count)}?{_warning(action)}", yes)
     done = passed_over = 0
@@ -208,6 +211,8 @@ def act(
             f"; {passed_over:,} passed over: changed concurrently, or refused by the queue's policy"
         )
     print_done({what: done, "passed_over": passed_over}, said, as_json)
+    if done + passed_over == 0:
+        hint_at_other_action(client, action, search)
 
 
 def jobs_text(count: int) -> str:

@@ -13,6 +13,7 @@ from pgbaton._util.text import plain, printable, printable_lines
 from pgbaton.cli._errors import say
 from pgbaton.cli._filters import act, filtered, found, jobs_text, say_more
 from pgbaton.cli._hints import in_commands
+from pgbaton.cli._instead import hint_at_skip
 from pgbaton.cli._io import (
     AsJson,
     Dsn,
@@ -162,7 +163,10 @@ def retry(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Run failed jobs again: same id, same position in their key."""
+    """Run failed jobs again: same id, same position in their key.
+
+    For jobs that still wait for their next attempt, use job reschedule.
+    """
     needs_one(jobs, search, dry_run, reason)
     if jobs:
         with transaction_of(dsn) as client:
@@ -186,7 +190,10 @@ def skip(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Give up failed jobs: they go to history, the next jobs of their keys run."""
+    """Give up failed jobs: they go to history, the next jobs of their keys run.
+
+    For jobs that are still retrying, use job cancel.
+    """
     needs_one(jobs, search, dry_run)
     if jobs:
         confirm(f"Skip {_several(jobs)}?", yes)
@@ -300,12 +307,13 @@ def cancel(
     confirm(f"Cancel {_several(jobs)}{tagged}?", yes)
     with client_of(dsn) as client:
         outcome = client.cancel_jobs(tags, jobs)
-    if as_json:
-        print_json(outcome)
-        return
-    say(f"{len(outcome.cancelled_job_ids):,} cancelled")
-    if outcome.unknown_job_ids:
-        say(f"unknown, failed or finished: {', '.join(map(str, outcome.unknown_job_ids))}")
+        if as_json:
+            print_json(outcome)
+            return
+        say(f"{len(outcome.cancelled_job_ids):,} cancelled")
+        if outcome.unknown_job_ids:
+            say(f"unknown, failed or finished: {', '.join(map(str, outcome.unknown_job_ids))}")
+            hint_at_skip(client, outcome.unknown_job_ids)
 
 
 @filtered

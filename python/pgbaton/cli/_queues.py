@@ -10,6 +10,7 @@ import typer
 
 from pgbaton._serde.arguments import DEFAULT
 from pgbaton.cli._errors import fail
+from pgbaton.cli._instead import hint_at_held_jobs, hint_at_other_pauses
 from pgbaton.cli._io import (
     AsJson,
     Dsn,
@@ -304,7 +305,10 @@ def resume(
             client.resume_queue(queue)
         else:
             client.resume_key(queue, key)
-    _say_paused(queue, key, False, as_json)
+        _say_paused(queue, key, False, as_json)
+        hint_at_other_pauses(client, queue, "queue" if key is None else "key")
+        if key is not None:
+            hint_at_held_jobs(client, {"queue": queue, "singleton_key": key})
 
 
 def _say_paused(queue: str, key: str | None, is_paused: bool, as_json: bool) -> None:

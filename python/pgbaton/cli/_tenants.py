@@ -12,6 +12,7 @@ import typer
 
 from pgbaton._util.text import printable
 from pgbaton.cli._errors import say
+from pgbaton.cli._instead import hint_at_held_jobs, hint_at_other_pauses
 from pgbaton.cli._io import (
     AsJson,
     Dsn,
@@ -24,9 +25,19 @@ from pgbaton.cli._io import (
 )
 from pgbaton.cli._text import duration, when
 from pgbaton.errors import NotPermitted
-from pgbaton.models import TenantInfo, TenantMode
+from pgbaton.models import TenantFailures, TenantInfo, TenantMode
 
-COLUMNS = ["name", "backlog", "ready", "running", "limits", "held_by", "until"]
+COLUMNS = [
+    "name",
+    "backlog",
+    "ready",
+    "running",
+    "limits",
+    "held_by",
+    "until",
+    "retrying",
+    "failed",
+]
 
 
 def tenants(
@@ -100,10 +111,24 @@ def tenants(
         print_done({"queue": queue, "tenant": tenant}, sentence, as_json)
         for note in _lifted(before, max_running, rate_count):
             say(printable(f"note: tenant {tenant} {note}"), "yellow")
-    elif as_json:
-        print_json({"mode": mode, "tenants": rows})
+        if tenant is not None and resume:
+            with client_of(dsn) as client:
+                hint_at_other_pauses(client, queue, "tenant")
+                hint_at_held_jobs(client, {"queue": queue, "tags": [f"tenant:{tenant}"]})
+        return
+    failures = _failures(dsn, queue, rows)
+    if as_json:
+        print_json({"mode": mode, "tenants": rows, "failures": list(failures.values())})
     else:
-        _print(mode, rows, limit)
+        _print(mode, rows, failures, limit)
+
+
+def _failures(dsn: str, queue: str, rows: list[TenantInfo]) -> dict[str, TenantFailures]:
+    """Those of the listed tenants, by name; none before an upgrade."""
+    names = {row.name for row in rows}
+    with client_of(dsn) as client, suppress(psycopg.errors.UndefinedFunction):
+        return {one.name: one for one in client.tenant_failures(queue) if one.name in names}
+    return {}
 
 
 def _limits_in_force(dsn: str, queue: str, tenant: str) -> TenantInfo | TenantMode | None:
@@ -131,8 +156,12 @@ def _lifted(
         )
 
 
-def _print(mode: TenantMode, rows: list[TenantInfo], limit: int) -> None:
-    print_rows([_row(tenant) for tenant in rows], COLUMNS, False, "no tenants")
+def _print(
+    mode: TenantMode, rows: list[TenantInfo], failures: dict[str, TenantFailures], limit: int
+) -> None:
+    print_rows(
+        [_row(tenant, failures.get(tenant.name)) for tenant in rows], COLUMNS, False, "no tenants"
+    )
     if len(rows) == limit:
         say("there may be more: pass the last name as --after")
     if not mode.has_tenants:
@@ -143,7 +172,7 @@ def _print(mode: TenantMode, rows: list[TenantInfo], limit: int) -> None:
         say(f"a handler has paused the whole queue, which resumes {when(mode.paused_until)}")
 
 
-def _row(tenant: TenantInfo) -> SimpleNamespace:
+def _row(tenant: TenantInfo, failures: TenantFailures | None) -> SimpleNamespace:
     return SimpleNamespace(
         name=tenant.name,
         backlog=f"{tenant.backlog:,}+" if tenant.is_lower_bound else tenant.backlog,
@@ -152,6 +181,8 @@ def _row(tenant: TenantInfo) -> SimpleNamespace:
         limits=_limits(tenant) + " (own)" * tenant.has_own_limits,
         held_by=tenant.held_by,
         until=tenant.next_start_at,
+        retrying=failures.retrying if failures else 0,
+        failed=failures.failed if failures else 0,
     )
 
 

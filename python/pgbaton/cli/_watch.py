@@ -42,16 +42,24 @@ def doctor(
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Check server and queues, with advice; exit code 3 when something is bad."""
+    """Check server and queues, with advice; exit code 3 when something is bad.
+
+    Findings come first, the worst at the top, and the checks that passed last.
+    """
     with client_of(dsn) as client:
         checks = client.health()
         notes = [*_failing_attempts(client), *ignored_keys(client), *ignored_tenants(client)]
+    findings = sorted((c for c in checks if c.status != "ok"), key=lambda c: c.status != "bad")
     if as_json:
         print_json(checks)
-    else:
-        out().print(health_table(checks))
+    elif findings:
+        out().print(health_table(findings))
     for note in notes:  # not checks: each can be normal, and the exit code must not change
         say(f"note: {note}", "yellow")
+    if not as_json:
+        if findings or notes:
+            out().print()
+        out().print(health_table([check for check in checks if check.status == "ok"]))
     unhealthy = {"bad", "warn"} if strict else {"bad"}
     if any(check.status in unhealthy for check in checks):
         raise typer.Exit(UNHEALTHY)

@@ -1,19 +1,23 @@
-"""Dashboard actions on one job, on all jobs that match a filter, on queues, keys and schedules."""
+"""Dashboard actions on jobs, queues, keys, tenants, workers and schedules."""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from datetime import datetime
+from contextlib import suppress
+from datetime import datetime, timedelta
 from typing import Any
 
+import psycopg
 from starlette.datastructures import QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
 from pgbaton._client.aio.client import AsyncClient
+from pgbaton._client.other_actions import other_actions
 from pgbaton._serde.arguments import JobSearch
 from pgbaton._util.text import plain
+from pgbaton.errors import NotPermitted
 from pgbaton.http._responses import answer, job_id, queue_of, read_object, text
 from pgbaton.http._routes import Route
 from pgbaton.http._search import instant_of, search_of
@@ -21,6 +25,8 @@ from pgbaton.http._state import State, state_of
 
 STEP = 500
 COUNTED = 10_000
+MAX_SEARCH_CALLS = 5
+MAX_NUMBER = 2**31 - 1
 RUNS_AGAIN = ("retry", "requeue")
 """Actions after which a job may fail and match the filter again; see `stopping_at`."""
 
@@ -56,7 +62,9 @@ async def apply_action(
             outcome = await client.cancel_jobs(job_ids=[wanted])
             if not outcome.cancelled_job_ids:
                 raise HTTPException(
-                    409, f"job {wanted} has failed or finished, or you may not cancel it"
+                    409,
+                    f"job {wanted} has failed or finished, or you may not cancel it. To give up a"
+                    " failed job, use Skip.",
                 )
         case "erase":
             if await client.delete_jobs(job_ids=[wanted]) == 0:
@@ -100,16 +108,33 @@ async def act_on_all(request: Request) -> Response:
     action = text("action", body.get("action", ""))
     dry_run = body.get("dry_run") is True
     before = await started_at(state, text("before", body.get("before", "")))
+    search = search_of(QueryParams(text("search", body.get("search", ""))))
     step = await state.client.act_on_jobs(
         action,
-        stopping_at(before, action, search_of(QueryParams(text("search", body.get("search", ""))))),
+        stopping_at(before, action, search),
         reason_of(body),
         COUNTED if dry_run else STEP,
         text("after", body.get("after", "")) or None,
         dry_run,
         **({} if dry_run else move_arguments(action, body)),
     )
-    return answer(plain(step) | {"before": before.isoformat()})
+    is_empty = dry_run and step.done == 0 and step.next_after is None
+    instead = await other_action(state.client, action, search) if is_empty else None
+    return answer(plain(step) | {"before": before.isoformat(), "instead": instead})
+
+
+async def other_action(client: AsyncClient, action: str, search: JobSearch) -> Any:
+    """The action that would apply to matching jobs in other states, or None."""
+    with suppress(NotPermitted, psycopg.errors.InsufficientPrivilege):
+        for other, narrowed in other_actions(action, search):
+            after = None
+            for _ in range(MAX_SEARCH_CALLS):
+                page = await client.find_jobs(narrowed, 1, after)
+                if page.job_ids:
+                    return plain(other)
+                if (after := page.next_after) is None:
+                    break
+    return None
 
 
 def move_arguments(action: str, body: dict[str, Any]) -> dict[str, Any]:
@@ -135,7 +160,7 @@ def stopping_at(before: datetime, action: str, search: JobSearch) -> JobSearch:
     return search | {"ended_before": min(before, search.get("ended_before", before))}
 
 
-# Queues, keys and schedules --------------------------------------------------------------------
+# Queues, keys, tenants, workers and schedules --------------------------------------------------
 
 
 async def act_on_queue(request: Request) -> Response:
@@ -160,6 +185,54 @@ async def act_on_key(request: Request) -> Response:
     }
     await known(acts, request)(queue_of(request), text("key", body.get("key", "")))
     return answer({"ok": True})
+
+
+async def act_on_tenant(request: Request) -> Response:
+    """POST /ui/queues/{queue}/tenants/{action}"""
+    client = state_of(request).client
+    queue = queue_of(request)
+    body = await read_object(
+        request, "tenant", "seconds", "max_running", "rate_count", "rate_interval"
+    )
+    tenant = text("tenant", body.get("tenant", ""))
+    match request.path_params["action"]:
+        case "pause":
+            await client.pause_tenant(queue, tenant, seconds_of(body, "seconds") or timedelta(0))
+        case "resume":
+            await client.resume_tenant(queue, tenant)
+        case "limits":
+            counts = count_of(body, "max_running"), count_of(body, "rate_count")
+            interval = seconds_of(body, "rate_interval")
+            await client.set_tenant_limits(queue, tenant, *counts, interval)
+        case other:
+            raise HTTPException(404, f"there is no action {other!r}")
+    return answer({"ok": True})
+
+
+def count_of(body: dict[str, Any], name: str) -> int | None:
+    value = body.get(name)
+    if value is not None and not (type(value) is int and 0 < value <= MAX_NUMBER):
+        raise HTTPException(400, f"{name} is not a whole number above 0")
+    return value
+
+
+def seconds_of(body: dict[str, Any], name: str) -> timedelta | None:
+    value = body.get(name)
+    if value is None:
+        return None
+    if isinstance(value, bool) or not isinstance(value, int | float):
+        raise HTTPException(400, f"{name} is not a number of seconds")
+    if not 0 < value <= MAX_NUMBER:
+        raise HTTPException(400, f"{name} is out of range")
+    return timedelta(seconds=value)
+
+
+async def release_worker(request: Request) -> Response:
+    """POST /ui/workers/release"""
+    body = await read_object(request, "worker")
+    worker_id = text("worker", body.get("worker", ""))
+    released = await state_of(request).client.mark_worker_unresponsive(worker_id)
+    return answer({"ok": True, "released": released})
 
 
 async def act_on_schedule(request: Request) -> Response:
@@ -188,6 +261,8 @@ ROUTES = [
     Route("/ui/act", act_on_all, ["POST"]),
     Route("/ui/queues/{queue}/jobs/{id}/{action}", act_on_job, ["POST"]),
     Route("/ui/queues/{queue}/keys/{action}", act_on_key, ["POST"]),
+    Route("/ui/queues/{queue}/tenants/{action}", act_on_tenant, ["POST"]),
+    Route("/ui/workers/release", release_worker, ["POST"]),
     Route("/ui/queues/{queue}/{action}", act_on_queue, ["POST"]),
     Route("/ui/schedules/{name}/{action}", act_on_schedule, ["POST"]),
 ]

@@ -51,6 +51,8 @@ async def job(request: Request) -> Response:
     info = await client.get_job(wanted)
     attempts = await client.job_attempts(wanted, MAX_ATTEMPTS)
     dependencies = await client.job_dependencies(wanted, MAX_DEPENDENCIES)
+    related = {other for edge in dependencies for other in (edge.job_id, edge.waits_for)}
+    types = await client.list_jobs(sorted(related)) if related else []
     why: str | None = None
     policy: str | None = None
     failed_at: datetime | None = None
@@ -71,6 +73,7 @@ async def job(request: Request) -> Response:
             "failed_at": plain(failed_at),
             "attempts": [plain(attempt) for attempt in attempts],
             "dependencies": [for_browser(dependency) for dependency in dependencies],
+            "job_types": {str(other.id): other.job_type for other in types},
             "at": (await state_of(request).clock()).isoformat(),
         }
     )

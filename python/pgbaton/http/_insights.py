@@ -98,7 +98,14 @@ async def _tenants(client: AsyncClient, queue: str, after: str | None) -> dict[s
     except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
         return None
     page = rows[:MAX_TENANTS]
-    return {"mode": mode, "rows": page, "next": page[-1].name if len(rows) > len(page) else None}
+    names = {tenant.name for tenant in page}
+    failures = (await rows_or_error(client.tenant_failures(queue))).get("rows") if page else []
+    return {
+        "mode": mode,
+        "rows": page,
+        "failures": None if failures is None else [row for row in failures if row.name in names],
+        "next": page[-1].name if len(rows) > len(page) else None,
+    }
 
 
 async def throughput(request: Request) -> Response:

@@ -31,3 +31,42 @@ def test_a_schedule_is_run_at_once(gateway, client, queue):
     client.create_schedule(queue, queue, "0 0 1 1 *")
     job_id = gateway.post(f"/ui/schedules/{queue}/run")["id"]
     assert [job.id for job in client.claim_job_batch("w", [queue])] == [int(job_id)]
+
+
+def test_a_tenant_is_paused_resumed_and_limited(gateway, client, queue):
+    client.set_tenant_mode(queue)
+    ids = client.enqueue_batch(queue, [1, 2], tenant="a/b")
+    path = f"/ui/queues/{queue}/tenants"
+    gateway.post(f"{path}/pause", {"tenant": "a/b", "seconds": 3600})
+    assert client.claim_job_batch("w", [queue]) == []
+    gateway.post(f"{path}/resume", {"tenant": "a/b"})
+    gateway.post(f"{path}/limits", {"tenant": "a/b", "max_running": 1})
+    assert [job.id for job in client.claim_job_batch("w", [queue])] == ids[:1]
+
+
+@pytest.mark.parametrize(
+    ("action", "body", "status"),
+    [
+        ("fly", {"tenant": "a"}, 404),
+        ("pause", {"tenant": "a"}, 400),
+        ("pause", {"tenant": "a", "seconds": "1"}, 400),
+        ("pause", {"tenant": "a", "seconds": 1e30}, 400),
+        ("resume", {"tenant": 1}, 400),
+        ("limits", {"max_running": 1}, 400),
+        ("limits", {"tenant": "a", "max_running": True}, 400),
+        ("limits", {"tenant": "a", "max_running": 1001}, 400),
+        ("limits", {"tenant": "a", "rate_count": 1}, 400),
+    ],
+)
+def test_invalid_actions_on_a_tenant_are_refused(gateway, client, queue, action, body, status):
+    client.set_tenant_mode(queue)
+    assert gateway.status("POST", f"/ui/queues/{queue}/tenants/{action}", json=body) == status
+    assert (client.list_tenants(queue), client.get_tenant_mode(queue).max_running) == ([], None)
+
+
+def test_a_worker_is_released(gateway, client, queue):
+    job_id = client.enqueue_job(queue)
+    client.claim_job_batch(f"host/{queue}", [queue])
+    assert gateway.status("POST", "/ui/workers/release", json={}) == 400
+    assert gateway.post("/ui/workers/release", {"worker": f"host/{queue}"})["released"] == 1
+    assert client.get_job(job_id).state == "unknown_retry"

@@ -3,6 +3,7 @@ import { button, clock, el, fromLocal, many, number } from "./dom.js";
 import { may, post } from "./gateway.js";
 import { confirmed, REASON, working } from "./asking.js";
 import { reporter, say } from "./notices.js";
+import { groupTitle } from "./states.js";
 
 const RUN_AT = { name: "run_at", label: "Earliest start, in your local time (empty: now)", type: "datetime-local", step: 1 };
 const PRIORITY = { name: "priority", label: "A whole number; larger is claimed first", type: "number", step: 1, required: "" };
@@ -99,7 +100,7 @@ async function act(name, job, given = {}) {
 }
 
 // For a button that asks nothing: a second click while it goes on, or that of a double click, is no second wish.
-function atOnce(call) {
+export function atOnce(call) {
   let goesOn = false;
   return async ({ detail }) => {
     if (goesOn || detail > 1) return;
@@ -109,7 +110,7 @@ function atOnce(call) {
   };
 }
 
-async function doing(call, report = reporter()) {
+export async function doing(call, report = reporter()) {
   try {
     report(await call());
   } catch (error) {
@@ -187,20 +188,29 @@ async function actOnAll(action, about, search) {
   const [word, past, text, fields = []] = BULK[action];
   const step = { action, search, after: "", before: "" };
   let count = 0;
+  let instead = null;
   try {
     const isAll = await working("Counted", null, async () => {
       const found = await nextStep({ ...step, dry_run: true }, step);
       count += found.done;
+      instead = found.instead;
       return { done: count, more: step.after !== "" };
     });
     if (!isAll) return say("Nothing was done.");
   } catch (error) {
     return say(error.message, true);
   }
-  if (count === 0) return say(`No matching job is in a state that allows this action.`);
+  if (count === 0) return say(`No matching job is in a state that allows this action.${insteadText(instead)}`);
   const title = `${word.replace(" all", "")} ${many(count, "job")}?`;
   const given = await confirmed(title, word, `These are all ${about}. ${text}`, [...fields, REASON]);
   if (given !== null) await carryOut({ ...step, after: "", ...sendTime(given) }, count, past);
+}
+
+// The Jobs view offers the action where its jobs are listed.
+function insteadText(other) {
+  if (!other) return "";
+  const tabs = new Set(other.states.map(groupTitle));
+  return ` ${other.advice} ${BULK[other.action][0]} in Jobs${tabs.size === 1 ? `, on the tab ${[...tabs][0]}` : ""}.`;
 }
 
 async function carryOut(step, count, past) {

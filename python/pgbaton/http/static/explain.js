@@ -19,3 +19,15 @@ export function explanation(why, error) {
   const quoted = start < 0 ? "" : withRelativeTimes(why.slice(0, start)) + why.slice(start, end);
   return quoted + withRelativeTimes(why.slice(end).replace(SQL_ADVICE, ""));
 }
+
+const BUTTONS = {
+  cancel_jobs: "Cancel", delete_jobs: "Erase", mark_worker_unresponsive: "Release jobs in Workers",
+  reschedule_job: "Run now", retry_job: "Retry", skip_job: "Skip", stop_waiting: "Stop waiting",
+};
+const CALL = /\b(call|with) pgbaton\.(\w+)\((?:'(?:[^']|'')*'|[^'()])*\)/g;
+
+// The hint of a refusal, with buttons instead of functions.
+export const inButtons = (hint) => hint
+  .replace(CALL, (whole, word, name) => (Object.hasOwn(BUTTONS, name) ? `${word === "call" ? "use" : word} ${BUTTONS[name]}` : whole))
+  .replace("call pgbaton.enqueue_job()", "enqueue a new job")
+  .replace(/Call pgbaton\.why_not_running\(\d+\) for details/, "The job's page has the details");

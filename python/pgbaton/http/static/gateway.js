@@ -1,5 +1,6 @@
 // Asking the gateway, and what this caller may do there.
 import { $, setNow, setText } from "./dom.js";
+import { inButtons } from "./explain.js";
 
 const token = () => sessionStorage.getItem("token");
 
@@ -22,7 +23,7 @@ export async function askJson(path, options) {
   const answer = await ask(path, options);
   // A proxy between may answer in HTML.
   const body = await answer.json().catch(() => ({ error: `the gateway answered ${answer.status}, without JSON` }));
-  if (!answer.ok || body.error) throw failure(body.hint ? `${body.error}. ${body.hint}` : body.error, answer.status >= 500);
+  if (!answer.ok || body.error) throw failure(body.hint ? `${body.error}. ${inButtons(body.hint)}` : body.error, answer.status >= 500);
   return body;
 }
 

@@ -4,11 +4,13 @@ import { el, jobLink, number, stateBadge, svg } from "./dom.js";
 const MAX_LISTED = 100; // the gateway sends no more of either kind (MOST_DEPENDENCIES)
 const MAX_DRAWN = 6;
 
-export function dependencyGraph(job, dependencies) {
+const named = (type) => (type ? `${type} ` : null);
+
+export function dependencyGraph(job, dependencies, types) {
   if (dependencies.length === 0) return [];
-  const parents = side("Depends on", dependencies.filter((edge) => edge.job_id === job.id), "waits_for");
-  const children = side("Dependents", dependencies.filter((edge) => edge.job_id !== job.id), "job_id");
-  const self = el("div", { class: "node self" }, el("b", {}, `Job ${job.id}`), " ", stateBadge(job));
+  const parents = side("Depends on", dependencies.filter((edge) => edge.job_id === job.id), "waits_for", types);
+  const children = side("Dependents", dependencies.filter((edge) => edge.job_id !== job.id), "job_id", types);
+  const self = el("div", { class: "node self" }, el("b", {}, `Job ${job.id}`), " ", named(job.job_type), stateBadge(job));
   return [
     el("h3", {}, "Dependencies"),
     el("div", { class: "graph" }, parents.list, edges(parents.drawn, true), self, edges(children.drawn, false), children.list),
@@ -16,9 +18,9 @@ export function dependencyGraph(job, dependencies) {
   ];
 }
 
-function side(title, all, idField) {
+function side(title, all, idField, types) {
   const node = (edge) => el(
-    "li", { class: "node" }, jobLink(edge[idField]), " ",
+    "li", { class: "node" }, jobLink(edge[idField]), " ", named(types[edge[idField]]),
     edge.state === null ? "deleted or not visible" : stateBadge(edge), " ", el("span", { class: "quiet" }, edge.queue ?? ""),
   );
   const list = (some, label) => el("ul", { class: "others", "aria-label": label }, ...some.map(node));

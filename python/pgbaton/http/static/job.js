@@ -47,7 +47,7 @@ async function auditOf(id, job) {
   return (await askJson(`ui/audit?${new URLSearchParams({ job: id })}`)).rows;
 }
 
-function detail({ job, why, policy, failed_at: failedAt, attempts, dependencies, isPaused, audit }) {
+function detail({ job, why, policy, failed_at: failedAt, attempts, dependencies, job_types: types = {}, isPaused, audit }) {
   const headers = Object.entries(job.headers ?? {}).map(([name, value]) => `${name}: ${value}`).join(", ");
   const facts = [
     ["Queue", queueLink(job.queue)],
@@ -68,7 +68,7 @@ function detail({ job, why, policy, failed_at: failedAt, attempts, dependencies,
   const parts = [why === null ? null : el("p", { class: "why" }, explanation(why, job.error_message)), actions(job, policy, dependencies, isPaused), list];
   parts.push(el("h3", {}, "Time"), ...timeBar(job, failedAt, attempts));
   parts.push(el("ol", { class: "history" }, ...happenings(job, failedAt)));
-  parts.push(...dependencyGraph(job, dependencies));
+  parts.push(...dependencyGraph(job, dependencies, types));
   if (attempts.length > 0) parts.push(el("h3", {}, "Attempts"), attemptList(job, attempts));
   if (audit.length > 0) parts.push(el("h3", {}, "Audit log"), entryList(audit));
   parts.push(el("h3", {}, "Payload"), ...jsonView(job.payload));

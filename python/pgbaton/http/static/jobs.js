@@ -9,6 +9,8 @@ import { showTabs, startTabs } from "./tabs.js";
 const PAUSE = 400; // milliseconds without a further change: the form says what is wanted
 const TIMES = ["created_after", "created_before", "ended_after", "ended_before"];
 const PAGE = 50;
+const SUGGESTED = { type: (job) => job.job_type, tag: (job) => job.tags, key: (job) => job.singleton_key, worker: (job) => job.worker_id };
+const MAX_SUGGESTED = 200;
 let rows = [];
 let nextAfter = null;
 let filter = new URLSearchParams(); // that of the jobs that are shown: the form may have been changed since
@@ -73,8 +75,18 @@ async function lookedFor(wanted, isLast) {
 
 function show(jobs) {
   rows = jobs;
+  suggest(jobs);
   showJobs();
   offerSelection();
+}
+
+// The filters suggest the values of the jobs that were listed most recently.
+function suggest(jobs) {
+  for (const [name, valuesOf] of Object.entries(SUGGESTED)) {
+    const list = $(`#seen-${name}`);
+    const values = new Set([...jobs.flatMap(valuesOf), ...[...list.options].map(({ value }) => value)].filter(Boolean));
+    list.replaceChildren(...[...values].slice(0, MAX_SUGGESTED).map((value) => el("option", { value })));
+  }
 }
 
 export const showJobs = () => keepRows($("#jobs table"), rows, (job) => job.id, makeFound, updateFound);

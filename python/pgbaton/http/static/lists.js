@@ -2,6 +2,7 @@
 import { $, clock, el, jobLink, keepRows, keyLine, note, now, number, queueLink, relative, setCount, setText, setTime, timeOf, turns, whileLoading } from "./dom.js";
 import { askJson, isNarrowed } from "./gateway.js";
 import { scheduleButtons } from "./acts.js";
+import { markSilent, offerRelease } from "./workers.js";
 
 export function showWorkers(part) {
   const section = $("#workers");
@@ -16,7 +17,7 @@ function makeWorker(worker) {
     "tr", {},
     el("th", { scope: "row" }, worker.worker_id),
     el("td", { class: "number" }), el("td", { class: "number" }),
-    el("td"), el("td"), el("td", { class: "since" }), el("td", { class: "since" }),
+    el("td"), el("td"), el("td", { class: "since" }), el("td", { class: "since" }), el("td", { class: "actions" }),
   );
 }
 
@@ -35,6 +36,8 @@ function updateWorker(row, worker) {
   }
   setTime(row.cells[5], worker.heartbeat_at);
   setTime(row.cells[6], worker.asleep_at);
+  markSilent(row.cells[0], worker);
+  offerRelease(row.cells[7], worker);
 }
 
 // Schedules ------------------------------------------------------------------------------------

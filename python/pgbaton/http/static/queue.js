@@ -6,6 +6,7 @@ import { failingText, offerActions } from "./home.js";
 import { limitWords } from "./limits.js";
 import { groupName } from "./states.js";
 import { resetTenants, showTenants, startTenants, tenantPage } from "./tenants.js";
+import { markSilent } from "./workers.js";
 
 const REFRESH = 10_000; // milliseconds; samples are a minute apart
 const amount = (value) => value.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 });
@@ -114,6 +115,7 @@ function showWorkers(workers) {
     (row, worker) => {
       setText(row.cells[1], number(worker.running_jobs));
       setTime(row.cells[2], worker.heartbeat_at);
+      markSilent(row.cells[0], worker);
     },
   );
 }

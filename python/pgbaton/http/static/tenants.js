@@ -1,5 +1,7 @@
 // The tenants of a queue, a page at a time, and the pause that a handler has put on the whole queue.
-import { $, duration, el, keepRows, number, relative, setText } from "./dom.js";
+import { $, counted, el, keepRows, number, relative, setText } from "./dom.js";
+import { may } from "./gateway.js";
+import { limitText, tenantButtons } from "./tenant_acts.js";
 
 const HELD_BY = { pause: "paused", max_running: "at its concurrency limit", rate: "at its rate limit" };
 let starts = []; // the last name of each earlier page
@@ -22,26 +24,50 @@ export function showTenants(queue, found) {
   $("#queue-tenants .tools").hidden = next === null && starts.length === 0;
   $("#tenants-previous").disabled = starts.length === 0;
   $("#tenants-next").disabled = next === null;
-  keepRows($("#queue-tenants table"), found.rows, ({ name }) => JSON.stringify([queue, name]), makeTenant, updateTenant);
+  const failures = new Map(found.failures?.map((one) => [one.name, one]));
+  const none = found.failures ? { retrying: 0, failed: 0 } : {}; // unknown before an upgrade
+  const rows = found.rows.map((tenant) => ({ ...tenant, ...(failures.get(tenant.name) ?? none), queue }));
+  keepRows($("#queue-tenants table"), rows, ({ name }) => JSON.stringify([queue, name]), makeTenant, updateTenant);
 }
 
-function makeTenant({ name }) {
-  const count = () => el("td", { class: "number" });
-  return el("tr", {}, el("th", { scope: "row" }, name), count(), count(), count(), el("td"), el("td"));
+// Jobs that name no tenant have no tag, so no search finds exactly those of the default tenant.
+function jobsLink({ queue, name }, text, state = null) {
+  if (name === "default" || !may("find_jobs")) return text;
+  const search = new URLSearchParams({ queue, tag: `tenant:${name}`, ...(state && { state }) });
+  return el("a", { class: "search", href: `?${search}#jobs` }, text);
+}
+
+function makeTenant(tenant) {
+  const counts = Array.from({ length: 5 }, () => el("td", { class: "number" }));
+  const name = el("th", { scope: "row" }, jobsLink(tenant, tenant.name));
+  return el("tr", {}, name, ...counts, el("td"), el("td"), el("td", { class: "actions" }));
+}
+
+function setFailures(cell, tenant, count, state) {
+  const text = count === undefined ? "" : counted(count);
+  if (cell.textContent !== text) cell.replaceChildren(count ? jobsLink(tenant, text, state) : text);
+  cell.classList.toggle("bad", count > 0);
 }
 
 function updateTenant(row, tenant) {
+  row.tenant = tenant;
   const more = tenant.is_lower_bound ? "+" : "";
-  const limits = [
-    tenant.max_running && `${number(tenant.max_running)} at once`,
-    tenant.rate_count && `${number(tenant.rate_count)} in ${duration(tenant.rate_interval)}`,
-  ];
   const until = tenant.next_start_at === null ? "" : `, resumes ${relative(tenant.next_start_at)}`;
+  const status = [
+    tenant.held_by && HELD_BY[tenant.held_by] + until, tenant.retrying && "jobs are retrying", tenant.failed && "jobs have failed",
+  ];
   setText(row.cells[1], number(tenant.backlog) + more);
   setText(row.cells[2], number(tenant.ready) + more);
   setText(row.cells[3], number(tenant.running));
-  setText(row.cells[4], limits.filter(Boolean).join(" · ") + (tenant.has_own_limits ? " (own)" : ""));
-  setText(row.cells[5], tenant.held_by === null ? "" : HELD_BY[tenant.held_by] + until);
+  setFailures(row.cells[4], tenant, tenant.retrying, "retry,unknown_retry");
+  setFailures(row.cells[5], tenant, tenant.failed, "failed");
+  setText(row.cells[6], limitText(tenant) + (tenant.has_own_limits ? " (own)" : ""));
+  setText(row.cells[7], status.filter(Boolean).join(" · "));
+  const actions = row.cells[8];
+  const offered = `${tenant.paused_until === null} ${may("set_tenant_limits", tenant.queue)}`;
+  if (actions.dataset.offered === offered) return;
+  actions.dataset.offered = offered;
+  actions.replaceChildren(...tenantButtons(tenant.queue, () => row.tenant));
 }
 
 export function startTenants(load) {

@@ -1,0 +1,112 @@
+"""Hints after a command that had no effect, or less than was meant, at the one that works."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from datetime import UTC, datetime
+from typing import Any
+
+import psycopg
+
+from pgbaton._client.other_actions import OtherAction, other_actions
+from pgbaton._serde.arguments import JobSearch
+from pgbaton.cli._errors import say
+from pgbaton.client import Client
+from pgbaton.errors import NotPermitted
+from pgbaton.models import JobState
+
+MAX_SEARCH_CALLS = 20
+MAX_JOBS = 500
+MAX_TENANTS = 1000
+COMMANDS = {"erase": ["delete", "--for-good"]}
+"""The words of an action after `pgbaton job`, unless they are its name."""
+OPTIONS = {
+    "states": "state",
+    "tags": "tag",
+    "job_type": "type",
+    "singleton_key": "key",
+    "worker_id": "worker",
+}
+"""The option of a filter's condition, unless it has the same name."""
+
+
+@contextmanager
+def _if_permitted() -> Iterator[None]:
+    """The command has succeeded, so a role that may not read what a hint needs gets none."""
+    with suppress(
+        NotPermitted, psycopg.errors.InsufficientPrivilege, psycopg.errors.UndefinedFunction
+    ):
+        yield
+
+
+def hint_at_other_action(client: Client, action: str, search: JobSearch) -> None:
+    """After a bulk action that found no job."""
+    with _if_permitted():
+        for other, narrowed in other_actions(action, search):
+            if _matches(client, narrowed):
+                _say_action(other, narrowed)
+                return
+
+
+def _matches(client: Client, search: JobSearch) -> bool:
+    after = None
+    for _ in range(MAX_SEARCH_CALLS):
+        page = client.find_jobs(search, 1, after)
+        if page.job_ids or (after := page.next_after) is None:
+            break
+    return bool(page.job_ids)
+
+
+def _say_action(other: OtherAction, search: JobSearch) -> None:
+    words = COMMANDS.get(other.action, [other.action])
+    options = [word for name, value in search.items() for word in _option(name, value)]
+    say(f"hint: {other.advice} {_command('job', *words, *options)}.")
+
+
+def _option(name: str, value: Any) -> Iterator[str]:
+    option = f"--{OPTIONS.get(name, name).replace('_', '-')}"
+    for one in value if isinstance(value, list | tuple) else [value]:
+        yield option
+        if one is not True:
+            yield one.isoformat() if isinstance(one, datetime) else str(one)
+
+
+def _command(*words: str) -> str:
+    return f"`{shlex.join(['pgbaton', *words])}`"
+
+
+def hint_at_skip(client: Client, job_ids: Sequence[int]) -> None:
+    """After a cancellation that passed over these jobs."""
+    with _if_permitted():
+        jobs = client.list_jobs(job_ids[:MAX_JOBS])
+        if failed := [str(j.id) for j in jobs if j.state is JobState.FAILED and not j.resolution]:
+            say(f"hint: To give up failed jobs, use {_command('job', 'skip', *failed)}.")
+
+
+def hint_at_other_pauses(client: Client, queue: str, resumed: str) -> None:
+    """After a queue, key or tenant (`resumed`) was resumed: what is still paused."""
+    with _if_permitted():
+        if resumed != "queue" and (
+            client.get_tenant_mode(queue).paused_until
+            or any(one.is_paused for one in client.list_queues() if one.queue == queue)
+        ):
+            say(f"hint: The whole queue is paused; use {_command('queue', 'resume', queue)}.")
+        if resumed == "queue" and client.list_paused_keys(queue, 1):
+            say(f"hint: Keys stay paused; {_command('queue', 'paused', queue)} lists them.")
+        if resumed == "queue" and any(
+            tenant.paused_until for tenant in client.list_tenants(queue, max_rows=MAX_TENANTS)
+        ):
+            resume = _command("queue", "tenants", queue, "TENANT", "--resume")
+            say(f"hint: Tenants stay paused; use {resume}.")
+
+
+def hint_at_held_jobs(client: Client, search: JobSearch) -> None:
+    """After a key or tenant was resumed: its retries keep their delay, and dead letters stay."""
+    with _if_permitted():
+        for other, retrying in other_actions("retry", search):
+            jobs = client.list_jobs(client.find_jobs(retrying, MAX_JOBS).job_ids)
+            if any(job.run_at and job.run_at > datetime.now(UTC) for job in jobs):
+                _say_action(other, retrying)
+    hint_at_other_action(client, "reschedule", search)

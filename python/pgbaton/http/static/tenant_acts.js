@@ -1,0 +1,74 @@
+// What may be done to a tenant: pause, resume and limit.
+import { atOnce, doing } from "./acts.js";
+import { confirmed } from "./asking.js";
+import { button, duration, number } from "./dom.js";
+import { may, post } from "./gateway.js";
+
+const MINUTES = { name: "minutes", label: "Minutes", type: "number", min: 1, max: 31 * 1440, step: 1, value: 60, required: "" };
+const LIMITS = [
+  { name: "max_running", label: "Max running jobs", type: "number", min: 1, max: 1000, step: 1 },
+  { name: "rate_count", label: "Max starts per interval", type: "number", min: 1, max: 1_000_000, step: 1 },
+  { name: "rate_interval", label: "Interval in seconds", type: "number", min: 0.001, max: 31 * 86400, step: "any" },
+];
+const EXPLAINED = "These are the limits in force. A tenant's own limits replace the queue's default for tenants as a whole,"
+  + " so an empty field is no limit. Empty all fields to return to the default.";
+
+const act = (queue, tenant, action, more) => post(`ui/queues/${encodeURIComponent(queue)}/tenants/${action}`, { tenant, ...more });
+
+export const limitText = (limits) => [
+  limits.max_running && `${number(limits.max_running)} at once`,
+  limits.rate_count && `${number(limits.rate_count)} in ${duration(limits.rate_interval)}`,
+].filter(Boolean).join(" · ");
+
+// `latest` returns the tenant as it was last seen.
+export function tenantButtons(queue, latest) {
+  const { name, paused_until: pausedUntil } = latest();
+  const [call, word, change] = pausedUntil === null
+    ? ["pause_tenant", "Pause", () => pause(queue, name)]
+    : ["resume_tenant", "Resume", atOnce(() => resume(queue, latest()))];
+  return [
+    may(call, queue) && button(word, change, `${word} tenant ${name}`),
+    may("set_tenant_limits", queue) && button("Limits", () => limit(queue, latest()), `Limits of tenant ${name}`),
+  ].filter(Boolean);
+}
+
+async function pause(queue, name) {
+  const text = "None of its jobs starts for this long. Running jobs can finish, and new jobs are still accepted.";
+  const given = await confirmed(`Pause tenant ${name}?`, "Pause", text, [MINUTES]);
+  if (given === null) return;
+  const seconds = 60 * Number(given.minutes);
+  await doing(async () => {
+    await act(queue, name, "pause", { seconds });
+    return `Tenant ${name} is paused for ${duration(seconds)}.`;
+  });
+}
+
+async function resume(queue, { name, retrying }) {
+  await act(queue, name, "resume");
+  const rest = retrying ? " Its retrying jobs keep their delay: to run them now, open them and use Reschedule all." : "";
+  return `Tenant ${name} is resumed.${rest}`;
+}
+
+// The form starts from the limits in force, so that adding a rate keeps the default concurrency.
+async function limit(queue, tenant) {
+  let given = Object.fromEntries(LIMITS.map(({ name }) => [name, String(tenant[name] ?? "")]));
+  let text = EXPLAINED;
+  // What is refused is asked for again, with the reason.
+  for (;;) {
+    given = await confirmed(`Limits of tenant ${tenant.name}`, "Set limits", text, LIMITS.map((field) => ({ ...field, value: given[field.name] })));
+    if (given === null) return;
+    const limits = Object.fromEntries(LIMITS.map(({ name }) => [name, given[name] === "" ? null : Number(given[name])]));
+    try {
+      await act(queue, tenant.name, "limits", limits);
+      return doing(() => limitsSet(tenant, limits));
+    } catch (error) {
+      text = `Not set: ${error.message}`;
+    }
+  }
+}
+
+function limitsSet(tenant, limits) {
+  if (limitText(limits) === "") return `Tenant ${tenant.name} has no limits of its own: the default applies.`;
+  const lifted = limitText({ ...tenant, ...(limits.max_running && { max_running: null }), ...(limits.rate_count && { rate_count: null }) });
+  return `Tenant ${tenant.name} is limited to ${limitText(limits)}${lifted && `, and no longer to ${lifted}`}.`;
+}
