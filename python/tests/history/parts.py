@@ -36,6 +36,7 @@ NARROWED = ("block", "standard")
 LEVELS = ["read committed"] * 4 + ["repeatable read"] * 2 + ["serializable"]
 BACKLOG = 1_000  # jobs; producers wait above it
 TENANTS = ("a", "b", "c")
+LABELS, JOB_TYPES = ("red", "green", "blue"), ("", "x", "y")  # those of the jobs of tenants
 
 
 def has_tenants(caller: Caller) -> bool:
@@ -49,6 +50,7 @@ class Producer:
         self.caller, self.dice = caller, dice
         self.made = 0
         self.tags: Sequence[str] = []  # those of the last jobs()
+        self.job_type = ""
         self.queues = (*NARROWED, "continue") if caller.user else (*QUEUES, TEMP)
 
     def run(self) -> None:
@@ -63,7 +65,8 @@ class Producer:
 
     def jobs(self, queue: str, most: int, key: str | None = None) -> list[tuple[str, str | None]]:
         if has_tenants(self.caller):
-            self.tags = [f"tenant:{self.dice.choice(TENANTS)}"]
+            self.tags = [self.dice.choice(LABELS), f"tenant:{self.dice.choice(TENANTS)}"]
+            self.job_type = self.dice.choice(JOB_TYPES)
         found = []
         for _ in range(self.dice.randint(1, most)):
             self.made += 1
@@ -100,8 +103,8 @@ class Producer:
             "enqueue_batch",
             "select pgbaton.enqueue_batch(%s, array(select jsonb_build_object('uid', u.uid)"
             " from unnest(%s::text[]) with ordinality as u (uid, n) order by u.n), %s,"
-            " tags => %s)",
-            [queue, [uid for uid, _ in jobs], keys, self.tags],
+            " tags => %s, job_type => %s)",
+            [queue, [uid for uid, _ in jobs], keys, self.tags, self.job_type],
             {"queue": queue, "jobs": jobs},
         )
 
@@ -220,13 +223,17 @@ class Worker:
         args = {"queues": queues, "size": size}
         if token is not None:
             return self.caller.complete_and_claim(self.name, done, token, lease, args)
+        job_types, tags = None, []
+        if has_tenants(self.caller) and self.dice.random() < 0.4:
+            job_types = self.dice.sample(JOB_TYPES, 2)
+            tags = self.dice.sample(LABELS, self.dice.randint(0, 1))
         return self.caller.call(
             "claim_job_batch",
             "select id, queue, singleton_key, attempt, lease_token,"
             " extract(epoch from lease_until)::float8"
-            " from pgbaton.claim_job_batch(%s, %s, batch_size => %s,"
+            " from pgbaton.claim_job_batch(%s, %s, %s, %s, batch_size => %s,"
             " lease => make_interval(secs => %s))",
-            [self.name, queues, size, lease],
+            [self.name, queues, job_types, tags, size, lease],
             args,
         )
 

@@ -33,6 +33,7 @@ class Lane(NamedTuple):
     job_type: str
     tenant: str | None
     priority: int
+    tags: tuple[str, ...] = ()
 
 
 class Fault(NamedTuple):
@@ -83,12 +84,18 @@ class Checker:
         self.faults: dict[tuple, Fault] = {}
         self._queues = {queue.name: queue for queue in plan.queues}
         self._workers = {worker.name: worker for worker in plan.workers}
-        self._turns = Counter(
-            priority
-            for *_, priority in {
-                (event["queue"], event["job_type"], event["tenant"], event["priority"])
-                for event in history
-                if event["what"] == "enqueued" and event.get("tenant")
+        self._lanes_of_tenants = Counter(
+            (priority, queue, tenant)
+            for priority, queue, tenant, *_ in {
+                (
+                    one["priority"],
+                    one["queue"],
+                    one["tenant"],
+                    one["job_type"],
+                    *one.get("tags", ()),
+                )
+                for one in history
+                if one["what"] == "enqueued" and one.get("tenant")
             }
         )
         self._jobs: dict[int, Job] = {}
@@ -106,15 +113,18 @@ class Checker:
 
     def most_passes(self, lane: Lane) -> int:
         """A claim for each turn of a tenant and one for each worker, and as many again, since
-        tenants alternate with the queues that have none."""
-        return 2 * (self._turns[lane.priority] + len(self._workers))
+        tenants alternate with the queues that have none. A tenant has one turn in a round, however
+        many lanes it has, and serves them in rotation."""
+        tenants = sum(priority == lane.priority for priority, *_ in self._lanes_of_tenants)
+        rounds = self._lanes_of_tenants[lane.priority, lane.queue, lane.tenant] or 1
+        return 2 * (rounds * tenants + len(self._workers))
 
     # Events
 
     def on_enqueued(
-        self, job, queue, job_type, priority, tenant=None, key=None, parent=None, delay=0
+        self, job, queue, job_type, priority, tenant=None, key=None, parent=None, delay=0, tags=()
     ) -> None:
-        lane = Lane(queue, job_type, tenant, priority)
+        lane = Lane(queue, job_type, tenant, priority, tuple(tags))
         new = Job(job, lane, key, self._jobs.get(parent), self.now + delay, bool(delay))
         self._jobs[job] = new
         if key:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 TICK = 20
 """The step of the simulated clock."""
@@ -35,7 +35,8 @@ class Queue:
 class Source:
     """A producer. Its `kind` is one of:
 
-    flood: keeps `depth` jobs unclaimed, on `keys` keys if that is set.
+    flood: keeps `depth` jobs unclaimed, on `keys` keys if that is set, and with `tags` different
+    tags.
     single: enqueues one job at a time.
     delayed, retried: the same, but the job is due later, or fails once.
     replaced: keeps replacing two jobs.
@@ -50,6 +51,7 @@ class Source:
     every: int = 700
     depth: int = 10
     keys: int | None = None
+    tags: int = 0
 
 
 @dataclass(frozen=True)
@@ -101,6 +103,7 @@ def draw_plan(rng: random.Random) -> Plan:
     """Each feature is drawn without regard to the others, so that all combinations occur."""
     queues = [draw_queue(rng, f"queue {n}") for n in range(rng.choice((1, 2, 2, 3)))]
     floods = [draw_flood(rng, rng.choice(queues)) for _ in range(rng.choice((1, 1, 2, 3)))]
+    floods += [draw_other_type(rng, one) for one in floods if one.tenant and rng.random() < 0.4]
     others = [draw_source(rng, queue) for queue in queues for _ in range(rng.randint(1, 3))]
     shares = share_out(rng, (*floods, *others), rng.choice((1, 2, 2, 3, 4)))
     workers = [draw_worker(rng, index, share) for index, share in enumerate(shares)]
@@ -137,7 +140,12 @@ def draw_flood(rng: random.Random, queue: Queue) -> Source:
         priority=rng.choices((50, 100, 200), (1, 8, 1))[0],
         depth=DEEP if rng.random() < (0.75 if queue.has_tenants else 0.2) else 15,
         keys=rng.choice((None, None, 1, 3)),
+        tags=rng.choice((0, 3, 12)) if queue.has_tenants else 0,
     )
+
+
+def draw_other_type(rng: random.Random, flood: Source) -> Source:
+    return replace(flood, job_type=rng.choice([one for one in JOB_TYPES if one != flood.job_type]))
 
 
 def draw_source(rng: random.Random, queue: Queue) -> Source:

@@ -111,12 +111,23 @@ class Run:
         if lacking < 5:
             return
         self.unclaimed[index] += lacking
-        keys = [self._key(index, source) for _ in range(lacking)]
-        lane = {"job_type": source.job_type, "priority": source.priority, "tenant": source.tenant}
-        payloads = [{"flood": index}] * lacking
-        ids = self.client.enqueue_batch(source.queue, payloads, keys if keys[0] else None, **lane)
-        for job, key in zip(ids, keys, strict=True):
-            self.note("enqueued", job=job, queue=source.queue, key=key, **lane)
+        for tag, count in Counter(self._tag(source) for _ in range(lacking)).items():
+            keys = [self._key(index, source) for _ in range(count)]
+            lane = {
+                "job_type": source.job_type,
+                "priority": source.priority,
+                "tenant": source.tenant,
+                "tags": [tag] if tag else [],
+            }
+            payloads = [{"flood": index}] * count
+            ids = self.client.enqueue_batch(
+                source.queue, payloads, keys if keys[0] else None, **lane
+            )
+            for job, key in zip(ids, keys, strict=True):
+                self.note("enqueued", job=job, queue=source.queue, key=key, **lane)
+
+    def _tag(self, source: Source) -> str | None:
+        return f"upload {self.rng.randrange(source.tags)}" if source.tags else None
 
     def _send(self, index: int, source: Source) -> None:
         key = self._key(index, source)

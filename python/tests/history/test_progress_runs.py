@@ -57,6 +57,16 @@ PLANS = {
         (TENANTS_FLOOD, TENANTS_MAIL),
         (Worker("both", (Subscription("work"),), 4),),
     ),
+    "a tenant with many tags and one without": Plan(
+        (Queue("work", has_tenants=True),),
+        (replace(TENANTS_FLOOD, tags=30), replace(TENANTS_MAIL, tenant="cafe")),
+        (Worker("both", (Subscription("work"),)),),
+    ),
+    "the limits of a queue and a tenant with many tags, and two workers": Plan(
+        (replace(LIMITED_TENANTS, limit=Limit(max_running=2)),),
+        (replace(TENANTS_FLOOD, tags=6), TENANTS_MAIL, replace(TENANTS_MAIL, tenant="cafe")),
+        (IMPORTER, MAILER),
+    ),
     "a tenant's flood and another queue": Plan(
         (Queue("work", has_tenants=True), Queue("chores")),
         (TENANTS_FLOOD, Source("single", "chores", SINGLE, every=300)),

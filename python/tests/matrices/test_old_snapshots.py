@@ -247,6 +247,7 @@ def test_a_sample_of_all_pairs_with_tenants(matrix: Matrix, pairs: int) -> None:
         [cell for cell in every if cell[0][0] in turning or cell[1][0] in turning], pairs // 2
     )
     scenes = ["tenants", "a full tenant", "a paused tenant"]
+    scenes += ["tenants of many types", "limited tenants of many types"]
     run_cells(
         matrix,
         [(f, g, mode, f"{policy} with {chance.choice(scenes)}") for f, g, mode, policy in chosen],
@@ -257,6 +258,7 @@ def test_a_sample_of_all_pairs_with_tenants(matrix: Matrix, pairs: int) -> None:
 @pytest.mark.timeout(900)
 def test_all_pairs_of_calls_that_change_tenants(matrix: Matrix) -> None:
     scenes = ["fifo with a full tenant", "standard with a paused tenant"]
+    scenes += ["fifo with limited tenants of many types"]
     changes = [call for call in calls() if "tenant" in call[1]]
     chosen = list(product(changes, changes, MODES, scenes))
     run_cells(matrix, sampled(chosen, 12, "tenant changes"), "calls that change tenants")

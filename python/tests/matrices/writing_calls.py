@@ -105,6 +105,19 @@ begin
     if tenants like 'a %' then  -- its lanes leave their rings
         perform pgbaton.claim_job_batch('w ' || queue, array[queue]);
     end if;
+    if tenants like '%many types' then  -- a claim joins the turns of the tenant's lanes
+        if tenants like 'limited %' then
+            perform pgbaton.set_tenant_limits(queue, null, 5 + (policy = 'stately')::integer);
+        end if;
+        perform pgbaton.enqueue_job(
+            queue, '1', singleton_key => 'typed ' || n, job_type => 'type ' || n % 3,
+            tags => array['tag ' || n % 2]
+        )
+        from generate_series(1, 6) as n;
+        perform pgbaton.claim_job_batch(
+            'typed', array[queue], '{type 0, type 1, type 2}', batch_size => 1
+        );
+    end if;
     perform pgbaton.enqueue_job(queue || ' beside', '1', dedup_id => 'known');
     perform pgbaton.subscribe(queue, 'topic of ' || queue);
     perform pgbaton.create_schedule(

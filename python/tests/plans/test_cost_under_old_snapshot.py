@@ -56,6 +56,11 @@ FIFO = (
     " retry_delay => '0.01 s')"
 )
 STANDARD = "perform pgbaton.create_queue('q', max_attempts => null)"
+TYPES = (
+    "perform pgbaton.set_tenant_mode('q');"
+    " perform pgbaton.enqueue_job('q', job_type => (i % 4)::text) from generate_series(1, 40) as i"
+)
+TYPED = "perform pgbaton.enqueue_job('q', job_type => (n % 4)::text)"
 
 # Name: what is done once, the calls of a cycle, how many jobs a cycle stands for.
 WAYS: dict[str, tuple[str, list[str], int]] = {
@@ -141,6 +146,18 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         f"{STANDARD}; perform pgbaton.set_tenant_mode('q');"
         " perform pgbaton.set_tenant_limits('q', null, 4, 1, '1 s')",
         [PLAIN, claim(), COMPLETE, "perform pg_temp.pass('1 s') |"],
+        1,
+    ),
+    "a tenant of many types, one of them without a worker": (
+        f"{STANDARD}; {TYPES}; perform pgbaton.enqueue_job('q', job_type => t)"
+        " from unnest('{u,v}'::text[]) as t, generate_series(1, 2);"
+        " perform pgbaton.claim_job_batch('w', '{q}', '{u,v}', batch_size => 1)",
+        [TYPED, claim(more="job_types => '{0,1,2,3}'"), COMPLETE],
+        1,
+    ),
+    "a tenant of many types with max_running": (
+        f"{STANDARD}; {TYPES}; perform pgbaton.set_tenant_limits('q', null, 1)",
+        [TYPED, claim(), COMPLETE],
         1,
     ),
     "max_running that is full": (
@@ -441,6 +458,7 @@ NOT_COUNTED = {
 }
 QUICK = (
     "a tenant with limits",
+    "a tenant of many types, one of them without a worker",
     "claims of one from bulk spans",
     "completed and claimed in one call",
     "batons by release rows, analyzed when nearly empty",

@@ -56,7 +56,7 @@ class Case:
             retry_delay=timedelta(seconds=1),
             retry_backoff=False,
         )
-        self._tenants: list[dict[str, str]] = [{}]
+        self._tenants: list[dict] = [{}]
         if mode.tenant_limits is not None:
             self.use_tenants()
             self.client.set_tenant_limits("orders", **mode.tenant_limits)
@@ -119,9 +119,14 @@ class Case:
     # Jobs
 
     def use_tenants(self) -> None:
-        """From now on, the keys of a round are divided among tenants."""
+        """From now on, the keys of a round are divided among tenants. Each has one tag more than
+        the one before."""
         self.client.set_tenant_mode("orders")
-        self._tenants = [{"tenant": f"tenant {n}"} for n in range(TENANTS)]
+        self._tenants = [
+            {"tenant": f"tenant {n}", "tags": [f"tag {tag}"]}
+            for n in range(TENANTS)
+            for tag in range(n + 1)
+        ]
 
     def enqueue(self, keys: int = KEYS, each: int = JOBS_OF_KEY, name: str = "key") -> list[int]:
         """A round of jobs, in one transaction. Returns their ids."""

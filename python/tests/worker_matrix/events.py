@@ -210,7 +210,7 @@ def handler_pauses_its_tenant(case):
     assert len(late) < case.mode.capacity, f"{len(late)} calls for a paused tenant"
     for tenant in tenants:
         case.client.resume_tenant("orders", tenant)
-    for job in refused.jobs:
+    for job in {job.key: job for job in reversed(refused.jobs)}.values():  # the first of each key
         case.client.reschedule_job("orders", job.id, DUE)
     case.until_accepted("the jobs, after the pause", case.jobs)
     assert {job.attempt for call in case.calls() for job in call.jobs} == {1}

@@ -130,7 +130,7 @@ MODES = {
         Mode(
             "tenants",
             {"capacity": CAPACITY},
-            (THREAD,),
+            (THREAD, THREAD),
             HELD | A_TENANT,
             (HELD_JOBS,),
             tenant_limits={},
@@ -138,7 +138,7 @@ MODES = {
         Mode(
             "limited_tenants",
             {"capacity": CAPACITY},
-            (THREAD,),
+            (THREAD, THREAD),
             A_TENANT,
             tenant_limits={"max_running": 2, "rate_count": 100, "rate_interval": "1 second"},
         ),
