@@ -77,6 +77,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "There have been {{ $labels.check }} for an hour: pgbaton doctor."
+      - alert: PgbatonSnoozesHoldUpJobs
+        # An average, because the check can be ok for a moment between two snoozes.
+        expr: avg_over_time(pgbaton_health_status{check="snoozed jobs"}[10m]) > 0.5
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Repeated snoozes hold up a key, tenant or queue: pgbaton doctor."
       - alert: PgbatonScheduleOverdue
         expr: pgbaton_health_status{check="overdue schedules"} > 0
         for: 5m

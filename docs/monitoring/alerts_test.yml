@@ -31,7 +31,14 @@ tests:
       - {series: 'pgbaton_health_status{check="blocked jobs"}', values: '1x70'}
       - {series: 'pgbaton_health_status{check="paused jobs"}', values: '0x30 1x40'}
       - {series: 'pgbaton_health_status{check="overdue schedules"}', values: '1x10'}
+      - {series: 'pgbaton_health_status{check="snoozed jobs"}', values: '1 1 1 0 1 1 1 0 1 1 0x30 1 0x10'}
     alert_rule_test:
+      - eval_time: 8m
+        alertname: PgbatonSnoozesHoldUpJobs
+        exp_alerts: [{exp_labels: {severity: warning, check: snoozed jobs}, exp_annotations: {summary: "Repeated snoozes hold up a key, tenant or queue: pgbaton doctor."}}]
+      - eval_time: 45m
+        alertname: PgbatonSnoozesHoldUpJobs
+        exp_alerts: []
       - eval_time: 8m
         alertname: PgbatonScheduleOverdue
         exp_alerts: [{exp_labels: {severity: warning, check: overdue schedules}, exp_annotations: {summary: "The jobs of a schedule are not being enqueued: pgbaton doctor."}}]

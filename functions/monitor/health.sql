@@ -28,6 +28,8 @@ begin
         select * from pgbaton._health_of_backlog(v_now, v_allowed)
         union all
         select * from pgbaton._health_of_schedules(v_now, v_allowed)
+        union all
+        select * from pgbaton._health_of_snoozes(v_now, v_allowed)
     ) as c;
 end;
 $$;

@@ -13,25 +13,14 @@ as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_queue_ids constant integer[] := pgbaton._queue_filter(queue, 'monitor');
-    v_paused_ids integer[] := '{}';  -- lanes
+    v_paused_ids integer[];
 begin
     if most is not null then
         perform pgbaton._check_max_rows('most', most, 1000000);
         return query select l.* from pgbaton._live_stats_up_to(v_queue_ids, most, '{}') as l;
         return;
     end if;
-    if pgbaton._has_holds() then
-        v_paused_ids := array(
-            with paused as (
-                select p.queue_id, p.tenant from pgbaton.timed_pause as p
-                cross join lateral pgbaton._paused_until(p.queue_id, p.tenant, v_now)
-                where p.ends_at > v_now
-            )
-            select l.id from paused as p inner join pgbaton.lane as l using (queue_id, tenant)
-            union
-            select l.id from paused as p inner join pgbaton.lane as l using (queue_id) where p.tenant = ''
-        );
-    end if;
+    v_paused_ids := pgbaton._paused_lanes(v_now);
     return query
     select
         q.name, q.policy, q.is_paused,

@@ -12,16 +12,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_sleeper_floor constant bigint := pgbaton._sleeper_floor();
     v_job constant pgbaton.job_info := pgbaton._job_info(job_id, 'operate');
     v_queue constant pgbaton.queue := pgbaton._require_queue((v_job).queue);
     v_span constant pgbaton.span := pgbaton._live_span(job_id);
     v_waits_for_parent constant text := case
         when v_job.state in ('pending', 'waiting') then pgbaton._why_waiting_for_parent(job_id)
-    end;
-    v_throttled constant text := case
-        when v_queue.is_limited and v_job.holds_key and v_job.state in ('pending', 'retry', 'unknown_retry')
-            then pgbaton._why_key_throttled(v_job, v_queue)
     end;
     v_event_floor constant bigint := pgbaton._event_floor();
     v_overlooked constant text := pgbaton._why_overlooked(job_id, v_event_floor);
@@ -31,12 +26,17 @@ declare
         from pgbaton._sequences_behind() as b
         where v_job.finished_at is null
     );
-    v_held constant text := pgbaton._why_held(job_id, v_queue, v_span.lane_id);
+    v_holds text[];
+    v_sentences text[];
     v_causes record;
     v_failure_advice text;
     v_answer text;
 begin
     select c.* into v_causes from pgbaton._stuck_causes(v_span) as c;
+    select array_agg(h.hold), array_remove(array_agg(pgbaton._why_hold(v_job, v_queue, h.hold, h.since, h.until)), null)
+    into v_holds, v_sentences
+    from pgbaton._job_holds(job_id, v_span, pgbaton._now()) as h
+    where v_span.lo is not null;
     v_failure_advice := case
         when v_job.state = 'failed' and v_job.finished_at is null then pgbaton._why_failed(v_span, v_job.queue)
     end;
@@ -45,6 +45,9 @@ begin
             then format('Job %s cannot be claimed: %s', job_id, v_behind)
         when v_overlooked is not null then v_overlooked
         when v_waits_for_parent is not null then v_waits_for_parent
+        when v_holds[1] = 'silent worker' then pgbaton._why_silent(
+            job_id, v_span.worker_id, v_queue.id, v_span.claimed_at, v_span.lease_until
+        )
         when v_job.state = 'active' then format(
             'Job %s is running: worker %s claimed it at %s, and its lease expires at %s.',
             job_id, v_job.worker_id, v_job.claimed_at, v_job.lease_until
@@ -71,14 +74,15 @@ begin
             job_id, v_job.state, coalesce(' and ' || v_job.resolution, ''), v_job.finished_at
         )
         when v_job.state = 'waiting' then pgbaton._why_waiting_for_key(v_job, v_queue)
-        when v_throttled is not null then v_throttled
+        when 'key rate' = any (v_holds) then v_sentences[1]
         when v_job.run_at > pgbaton._now() then format(
-            'Job %s runs not before %s%s.', job_id, v_job.run_at,
+            'Job %s runs not before %s%s.%s', job_id, v_job.run_at,
             case
-                when v_job.state = 'retry' and v_job.error_message is not null
+                when v_job.state = 'retry' and v_job.error_message is not null and v_job.attempt > 0
                     then format(' (attempt %s failed: %s)', v_job.attempt, v_job.error_message)
                 else ''
-            end
+            end,
+            ' ' || pgbaton._why_snoozed(job_id, v_span)
         )
         when v_causes.is_queue_paused then format(
             'Job %s is claimable, but queue "%s" is paused. Call pgbaton.resume_queue(%L).',
@@ -88,43 +92,14 @@ begin
             'Job %s holds its key, which is paused. Call pgbaton.resume_key(%L, %L).',
             job_id, v_job.queue, v_job.singleton_key
         )
-        when v_held is not null then v_held
-        when v_queue.is_limited
-            and (pgbaton._queues_with_capacity(array[v_queue.id], array[v_queue.id])).open_ids = '{}'
-        then pgbaton._why_queue_limited(job_id, v_queue)
-        when not exists (
-            select from pgbaton.worker as w
-            where w.heartbeat_at > pgbaton._now() - interval '2 minutes'
-                and (w.queue_ids = '{}' or v_queue.id = any (w.queue_ids))
-        ) then format(
-            'Job %s has been claimable since %s, but no worker sent a heartbeat in the last two minutes. '
-            'Start one for queue "%s".',
-            job_id, greatest(v_job.run_at, v_job.created_at), v_job.queue
-        )
-        when not exists (
-            select from pgbaton.worker as w
-            where w.heartbeat_at > pgbaton._now() - interval '2 minutes' and w.tags <@ v_job.tags
-                and (w.queue_ids = '{}' or v_queue.id = any (w.queue_ids))
-        ) then format(
-            'Job %s has been claimable since %s, but no live worker matches its tags %s. '
-            'Start one that requires only tags from that list.',
-            job_id, greatest(v_job.run_at, v_job.created_at), v_job.tags
-        )
-        when exists (
-            select from pgbaton.sleeper as s
-            where s.id >= v_sleeper_floor and s.asleep_until > pgbaton._now() - interval '2 seconds'
-                and not s.types_by_queue -> v_queue.id::text ? v_job.job_type
-        ) then format(
-            'Job %s has been claimable since %s. An idle worker of queue "%s" leaves out job type "%s": it waits up '
-            'to max_wait for a list to fill, its event loop is blocked, or it has no handler for that type.',
-            job_id, greatest(v_job.run_at, v_job.created_at, (pgbaton._live_span(job_id)).changed_at), v_job.queue,
-            v_job.job_type
-        )
-        else format(
-            'Job %s has been claimable since %s: no worker has asked for queue "%s", job type "%s" and tags %s yet.',
-            job_id, greatest(v_job.run_at, v_job.created_at), v_job.queue, v_job.job_type, v_job.tags
-        )
+        -- The job may have changed between the reads.
+        else coalesce(v_sentences[1], format('Job %s is about to become claimable.', job_id))
     end;
+    v_answer := concat_ws(' ', v_answer, (
+        select string_agg(regexp_replace(s.sentence, '^Job \d+ is claimable, but', 'Also,'), ' ')
+        from (select distinct u.sentence from unnest(v_sentences) as u (sentence)) as s
+        where strpos(v_answer, s.sentence) = 0 and s.sentence !~ '^Job \d+ has been claimable'
+    ));
     if v_job.state in ('active', 'cancelling', 'failed') then
         v_answer := concat(v_answer, ' Also, ' || v_behind);
     end if;

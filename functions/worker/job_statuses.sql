@@ -4,11 +4,13 @@
 -- timed pause), key (it is behind another job), dependency, failed, "paused queue" or "paused key".
 -- wait: the time until its lease expires, it is due, or the rate allows the next start.
 -- worker_id and worker_last_seen: the worker of a running job, and the time since its last heartbeat or the claim.
+-- holds: all that keeps it from starting, the immediate reason first; docs/monitoring.md lists the values. held_since:
+-- when the first of them began or, for a limit or a lack of workers, when the job became claimable.
 -- Raises 22004 or 2202E.
 create or replace function pgbaton.job_statuses(job_ids bigint[])
 returns table (
     job_id bigint, job_type text, job_tags text[], status text, wait interval, worker_id text,
-    worker_last_seen interval, last_error text
+    worker_last_seen interval, last_error text, holds text[], held_since timestamptz
 )
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
@@ -22,33 +24,23 @@ declare
     v_allowed constant integer[] := pgbaton._allowed_queues('work');
     v_span pgbaton.span;
     v_until timestamptz;
+    v_last_until timestamptz;
 begin
     perform pgbaton._check_ids(job_ids);
     foreach job_id in array job_ids loop
         v_span := pgbaton._live_span(job_id);
         continue when v_span.lo is null or v_span.queue_id <> all (v_allowed);
         select l.job_type, l.tags into job_type, job_tags from pgbaton.lane as l where l.id = v_span.lane_id;
-        select replace(t.status, 'waiting', 'delayed') into status
-        from pgbaton._span_status(v_span, v_now, 'infinity') as t;
-        v_until := case
-            when status = 'running' then v_span.lease_until
-            when status in ('backing_off', 'delayed') then v_span.run_at
-        end;
-        if status = 'ready' then
-            v_until := pgbaton._lane_paused_until(v_span.lane_id, v_now);
-            if v_until is not null then
-                status := 'delayed';
-            elsif (pgbaton._queues_with_capacity(array[v_span.queue_id], array[v_span.queue_id])).open_ids = '{}' then
-                v_until := pgbaton._next_start(v_span.queue_id, v_now);
-                status := case when v_until is null then 'concurrency limit' else 'rate limit' end;
-            elsif v_span.lane_id < 0 then
-                select c.next_at, case c.held_by
-                    when 'rate' then 'rate limit' when 'max_running' then 'concurrency limit' else status
-                end
-                into v_until, status
-                from pgbaton.lane as l cross join lateral pgbaton._tenant_capacity(l.queue_id, l.tenant, v_now) as c
-                where l.id = v_span.lane_id;
-            end if;
+        select array_agg(h.hold), (array_agg(h.since))[1], (array_agg(h.until))[1], max(h.until)
+        into holds, held_since, v_until, v_last_until
+        from pgbaton._job_holds(job_id, v_span, v_now) as h;
+        select k.status into status from pgbaton._hold_kinds() as k
+        where k.hold = holds[1];
+        if status like '% limit' and 'tenant pause' = any (holds) then
+            status := 'delayed';
+        end if;
+        if holds[1] not in ('backoff', 'snooze', 'delay') and status in ('delayed', 'rate limit') then
+            v_until := v_last_until;
         end if;
         wait := case when isfinite(v_until) then greatest(v_until, v_now) - v_now end;
         worker_id := case when status = 'running' then v_span.worker_id end;

@@ -3,7 +3,9 @@
 
 -- Who may call what. Trigger functions run by themselves and are not called here.
 create temporary table who_may as
-select e.value ->> 'role' as who, e.key as name from jsonb_each(:'public_api') as e where e.value ? 'role';
+select e.value ->> 'role' as who, e.key as name from jsonb_each(:'public_api') as e where e.value ? 'role'
+union all
+select e.value ->> 'also', e.key from jsonb_each(:'public_api') as e where e.value ? 'also';
 
 -- Something for each call to work on.
 select pgbaton.create_queue('q', max_attempts => 3, lease => '1 hour', retry_backoff => false);

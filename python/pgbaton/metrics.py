@@ -7,7 +7,7 @@ they survive an exporter's restart, and several exporters report the same values
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
 from itertools import accumulate
 
@@ -22,6 +22,7 @@ from pgbaton.models import (
     JobTotal,
     LiveStat,
     QueuePolicy,
+    RunnableCount,
     WorkerInfo,
 )
 
@@ -41,6 +42,7 @@ STATUS = {"ok": 0, "warn": 1, "bad": 2}
 LIVE_STATES = ("pending", "scheduled", "waiting", "processing", "retrying", "recovered")
 FINAL_STATES = ("completed", "failed", "stopped", "unscheduled", "unknown_stopped")
 HEARTBEAT_AGE = timedelta(minutes=2)
+MOST_RUNNABLE = 100_000
 
 
 @dataclass(frozen=True)
@@ -55,6 +57,7 @@ class Reading:
     checks: list[HealthCheck]
     keys: list[FifoStat]
     is_read_only: bool = False
+    runnable: list[RunnableCount] = field(default_factory=list)
 
 
 class Collector(BaseCollector):
@@ -102,6 +105,10 @@ class Collector(BaseCollector):
         client = self._client
         keys = client.fifo_stats() if self._keys else []
         keys.sort(key=lambda key: key.queue_depth, reverse=True)
+        try:
+            runnable = client.runnable_jobs(most=MOST_RUNNABLE)
+        except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
+            runnable = []  # an older database, or a role with grants of its own
         return Reading(
             client.version(),
             client.live_stats(),
@@ -111,6 +118,7 @@ class Collector(BaseCollector):
             client.health(),
             keys[: self._keys],
             client._leave_if_read_only(),
+            runnable,
         )
 
 
@@ -127,6 +135,12 @@ def families(reading: Reading) -> Iterator[Metric]:
         "pgbaton_read_only", "Whether the database refuses writes.", reading.is_read_only
     )
     yield from queue_gauges(reading.live)
+    runnable = GaugeMetricFamily(
+        "pgbaton_runnable_jobs", "Jobs that are running or could start now.", labels=["queue"]
+    )
+    for row in reading.runnable:
+        runnable.add_metric([row.queue], row.jobs)
+    yield runnable
     yield from counters(reading.totals)
     yield from event_counters(reading.totals, reading.wake_ups)
     yield from fifo(reading.live, reading.totals)

@@ -57,6 +57,7 @@ __all__ = [
     "QueueStat",
     "ReportedJob",
     "RetryCause",
+    "RunnableCount",
     "ScheduleInfo",
     "Sleep",
     "SubscriptionInfo",
@@ -533,6 +534,10 @@ class JobInfo:
     """How an operator ended it: for example `skipped` or `deleted`."""
     headers: dict[str, str] | None
     """The job's headers; None if it has none."""
+    snooze_count: int | None = None
+    """How often it was snoozed, if ever. The count starts again after a failed attempt."""
+    snoozed_since: datetime | None = None
+    """When the first of these snoozes began."""
 
     @property
     def tenant(self) -> str | None:
@@ -630,6 +635,14 @@ class FailureCause:
     last_failed_at: datetime
     last_job_id: int
     last_error: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class RunnableCount:
+    """How many jobs of a queue are running or could start now."""
+
+    queue: str
+    jobs: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -841,6 +854,10 @@ class JobStatus:
     worker_last_seen: timedelta | None
     """The time since that worker's last heartbeat, or since the claim."""
     last_error: str | None
+    holds: list[str] | None = None
+    """All that keeps it from starting, the immediate reason first; see docs/monitoring.md."""
+    held_since: datetime | None = None
+    """When the first of them began, or when the job became claimable."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -958,9 +975,14 @@ def next_jobs(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> NextJo
     return NextJobs(read_rows(ClaimedJob, columns, claimed), read_rows(Verdict, names, refused))
 
 
+_NEWER_COLUMNS = frozenset({"snooze_count", "snoozed_since", "holds", "held_since"})
+"""Last fields with a default, which a database that is not upgraded yet lacks."""
+
+
 @lru_cache
 def _reader(kind: type[Any], columns: tuple[str, ...]) -> Callable[[tuple[Any, ...]], Any]:
-    wanted = get_type_hints(kind)
+    absent = _NEWER_COLUMNS.difference(columns)
+    wanted = {name: hint for name, hint in get_type_hints(kind).items() if name not in absent}
     missing = [name for name in wanted if name not in columns]
     if missing:
         raise IncompatibleServer(

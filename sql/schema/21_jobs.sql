@@ -113,9 +113,12 @@ create table pgbaton.job_report (
     last_error text,
     result jsonb,
     superseded_by bigint,
+    snooze_attempt integer,
+    snooze_count bigint,
+    snoozed_since timestamptz,
     constraint job_report_pkey primary key (job_id, day)
 ) partition by range (day);
-comment on table pgbaton.job_report is 'One row for each job that reported progress, failed or stored a result.';
+comment on table pgbaton.job_report is 'One row for each job that reported progress, failed, snoozed or has a result.';
 comment on column pgbaton.job_report.job_id is 'Job id.';
 comment on column pgbaton.job_report.last_retry_at is 'When it last entered the state retry.';
 comment on column pgbaton.job_report.day is 'As job.day.';
@@ -128,6 +131,9 @@ comment on column pgbaton.job_report.result is 'What the worker returned.';
 comment on column pgbaton.job_report.superseded_by is
 'For a dead letter: the later job with the same dedup id that ran without waiting for it. The dead letter must not run
 after that job.';
+comment on column pgbaton.job_report.snooze_attempt is 'The latest attempt that was snoozed. A snooze repeats it.';
+comment on column pgbaton.job_report.snooze_count is 'How often that attempt was snoozed.';
+comment on column pgbaton.job_report.snoozed_since is 'When it was first snoozed.';
 
 create table pgbaton.job_report_default partition of pgbaton.job_report default;
 comment on table pgbaton.job_report_default is 'The rows of job_report.';
@@ -263,10 +269,13 @@ create type pgbaton.job_info as (
     holds_key boolean,
     dedup_id text,
     resolution text,
-    headers jsonb
+    headers jsonb,
+    snooze_count bigint,
+    snoozed_since timestamptz
 );
 comment on type pgbaton.job_info is
-'All details of a live or finished job. worker_id and claimed_at are those of its last claim.';
+'All details of a live or finished job. worker_id and claimed_at are those of its last claim. snooze_count and
+snoozed_since describe the latest attempt that was snoozed.';
 
 create type pgbaton.job_outcome as (
     job_id bigint,

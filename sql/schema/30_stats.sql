@@ -146,6 +146,12 @@ comment on type pgbaton.job_stats is
 'Jobs that carry all of the tags. stopped_jobs: final but not completed; failed_jobs: retrying, recovered or
 failed.';
 
+create type pgbaton.runnable_count as (
+    queue text,
+    jobs bigint
+);
+comment on type pgbaton.runnable_count is 'How many jobs of a queue are running or could start now.';
+
 create type pgbaton.live_stat as (
     queue text,
     policy pgbaton.queue_policy,

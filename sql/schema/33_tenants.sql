@@ -68,7 +68,9 @@ create table pgbaton.timed_pause (
     ends_at timestamptz not null,
     queue_id integer not null,
     tenant text collate "C" not null,
-    added_by xid8
+    added_by xid8,
+    snoozed_since timestamptz,
+    previous_at timestamptz
 );
 comment on table pgbaton.timed_pause is
 'Pauses of tenants and queues. The one that ends last counts. Transactions share no key, so adding one never waits.';
@@ -78,6 +80,9 @@ comment on column pgbaton.timed_pause.queue_id is 'Its queue.';
 comment on column pgbaton.timed_pause.tenant is 'Its tenant; empty for the whole queue.';
 comment on column pgbaton.timed_pause.added_by is
 'The transaction that added it; null for its further pauses of the tenant.';
+comment on column pgbaton.timed_pause.snoozed_since is
+'If a snooze asked for it: when the first of the pauses began that have followed each other since.';
+comment on column pgbaton.timed_pause.previous_at is 'When the last of those began that had ended before this one.';
 
 create index timed_pause_tenant_idx on pgbaton.timed_pause (queue_id, tenant, ends_at);
 -- Maintenance and health. Claims do not imply the predicate, so they cannot scan it.

@@ -17,7 +17,7 @@ declare
         {"needs": ["wait_for_jobs"], "gets": ["wait_for_subscriptions"]},
         {"needs": ["worker_heartbeat"], "gets": ["unregister_worker"]},
         {"needs": ["live_stats"], "gets": ["estimate_live_stats"]},
-        {"needs": ["live_stats", "job_totals"], "gets": ["sample_queues", "queue_history"]},
+        {"needs": ["live_stats", "job_totals"], "gets": ["sample_queues", "queue_history", "runnable_jobs"]},
         {"needs": ["health", "get_job"], "gets": ["retry_causes"]},
         {"needs": ["get_job"], "gets": ["list_jobs", "job_attempts", "job_dependencies", "preview_payloads"]},
         {"needs": ["find_jobs"], "gets": ["get_key", "busiest_keys"]},

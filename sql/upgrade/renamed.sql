@@ -75,8 +75,6 @@ declare
         "_take_first": "_detach_first",
         "_take_one": "_detach_operator_job",
         "_wake_lanes_of": "_wake_all_lanes",
-        "_why_closed": "_why_queue_limited",
-        "_why_key_closed": "_why_key_throttled",
         "_why_waiting": "_why_waiting_for_key",
         "_why_waiting_for": "_why_waiting_for_parent"
     }';

@@ -7,8 +7,8 @@ declare
     v_configured constant interval := pgbaton._longest_wait();
     v_max_wait constant interval := coalesce(v_configured, '15 minutes');
     v_grace constant interval := least(v_max_wait, '1 minute');
-    v_sleeper_floor constant bigint := pgbaton._sleeper_floor();
     v_waits record;
+    v_advice text;
 begin
     select
         max(f.wait) filter (where not f.has_worker) as unattended,
@@ -16,19 +16,14 @@ begin
         filter (where not f.has_worker and f.wait > v_grace) as unattended_names,
         max(f.wait) as longest,
         array_agg(format('"%s" since %s', f.name, at - f.wait) order by f.wait desc, f.name)
-        filter (where f.wait > v_max_wait) as late_names
+        filter (where f.wait > v_max_wait) as late_names,
+        array_agg(f.queue order by f.wait desc, f.name) filter (where f.wait > v_max_wait) as late_queues
     into v_waits
     from (
         select
-            q.name, at - pgbaton._oldest_claimable_time(q.id) as wait,
-            exists (
-                select from pgbaton.held_span as s where s.queue_id = q.id
-            ) or exists (
-                select from pgbaton.sleeper as s
-                where s.id >= v_sleeper_floor and s.asleep_until > at - interval '1 minute'
-                    and (s.queue_ids is null or q.id = any (s.queue_ids))
-            ) as has_worker
+            q as queue, q.name, w.wait, case when w.wait > v_grace then pgbaton._has_worker(q, at) end as has_worker
         from pgbaton.queue as q
+        cross join lateral (select at - min(l.since) as wait from pgbaton._waiting_lanes(q) as l) as w
         where not q.is_paused and (_health_of_backlog.queue_ids is null or q.id = any (_health_of_backlog.queue_ids))
         offset 0
     ) as f
@@ -46,6 +41,14 @@ begin
     end;
     return next;
 
+    select string_agg(format('In %s, %s', pgbaton._first_five(h.subjects), k.advice), ' ' order by h.hold) into v_advice
+    from (
+        select b.hold, array_agg(distinct b.subject) as subjects
+        from unnest(v_waits.late_queues) as q
+        cross join lateral pgbaton._backlog_holds(q, at, at - v_max_wait) as b
+        group by b.hold
+    ) as h
+    inner join pgbaton._hold_kinds() as k on k.hold = h.hold and k.advice is not null;
     check_name := 'waiting jobs';
     is_warn := v_configured is null or coalesce(v_waits.longest > v_max_wait, false);
     is_bad := false;
@@ -56,8 +59,8 @@ begin
         when v_waits.longest is null then 'No job is waiting for a worker.'
         when v_waits.longest <= v_max_wait then format('The oldest claimable job has waited %s.', v_waits.longest)
         else format(
-            'Jobs have waited for a worker longer than %s (pgbaton.longest_wait): %s. Add workers, and check that '
-            'one handles their job types and tags.', v_max_wait, pgbaton._first_five(v_waits.late_names)
+            'Jobs have waited longer than %s (pgbaton.longest_wait): %s.%s',
+            v_max_wait, pgbaton._first_five(v_waits.late_names), ' ' || v_advice
         )
     end;
     return next;

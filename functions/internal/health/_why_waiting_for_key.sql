@@ -36,7 +36,13 @@ begin
             when v_since is not null then format(' since %s', v_since)
             else ''
         end,
-        case when v_holder.state = 'failed' then ' ' || pgbaton._why_failed(v_holder, queue.name) end
+        ' ' || case
+            when v_holder.state = 'failed' then pgbaton._why_failed(v_holder, queue.name)
+            when v_holder.lease_until is null then pgbaton._why_snoozed(v_holder.lo, v_holder)
+            else pgbaton._why_silent(
+                v_holder.lo, v_holder.worker_id, queue.id, v_holder.claimed_at, v_holder.lease_until
+            )
+        end
     );
 end;
 $$;

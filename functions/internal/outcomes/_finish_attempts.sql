@@ -27,6 +27,9 @@ begin
             perform pgbaton._fail(spans, job_ids, messages, coalesce(retryable, true), run_in, stacks);
         when 'released', 'deferred' then
             perform pgbaton._release(spans, run_in);
+            if outcome = 'deferred' or run_in > '0' then
+                perform pgbaton._record_snoozes(spans);
+            end if;
         when 'unstarted' then
             perform pgbaton._unclaim(spans);
         when 'stopped', 'stopped_with_retry' then

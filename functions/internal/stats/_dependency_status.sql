@@ -38,7 +38,7 @@ begin
             when t.status = 'scheduled' then 'scheduled'
             when rates_as_delays and t.status in ('ready', 'waiting', 'backing_off') and (
                 (n.span).lane_id in (select l.id from limited as l)
-                or pgbaton._is_key_rate_limited((n.span).queue_id, (n.span).singleton_key, horizon_at)
+                or (pgbaton._key_rate((n.span).queue_id, (n.span).singleton_key)).until > horizon_at
             ) then 'scheduled'
             -- A job without blockers, or with one that appeared during this statement, is about to make progress.
             when t.status not in ('key', 'dependency') or n.blocker_ids = '{}' or exists (

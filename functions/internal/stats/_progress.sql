@@ -39,7 +39,7 @@ begin
                 when s.lane_id in (select l.id from limited as l) then 'scheduled'
                 -- A claim delays a job that the rate of its key holds back, but a retry keeps its status.
                 when s.status = 'backing_off'
-                    and pgbaton._is_key_rate_limited(s.queue_id, s.singleton_key, v_horizon_at) then 'scheduled'
+                    and (pgbaton._key_rate(s.queue_id, s.singleton_key)).until > v_horizon_at then 'scheduled'
                 else s.status
             end as status
         from spans as s
@@ -57,7 +57,7 @@ begin
             when k.lane_id in (select l.id from limited as l) then 'scheduled'
             when h.status <> 'running' and h.lane_id in (select l.id from limited as l) then 'scheduled'
             when h.status = 'backing_off'
-                and pgbaton._is_key_rate_limited(k.queue_id, k.singleton_key, v_horizon_at) then 'scheduled'
+                and (pgbaton._key_rate(k.queue_id, k.singleton_key)).until > v_horizon_at then 'scheduled'
             else 'waiting'
         end
         from (

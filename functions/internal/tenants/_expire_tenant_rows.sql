@@ -11,6 +11,12 @@ begin
     delete from pgbaton.timed_pause as p
     where p.ctid = any (array(
         select o.ctid from pgbaton.timed_pause as o where o.ends_at <= at and o.paused_at < o.ends_at
+            -- The next snooze continues the newest pause.
+            and (o.snoozed_since is null or o.ends_at <= at - pgbaton._snooze_gap() or exists (
+                select from pgbaton.timed_pause as n
+                where n.queue_id = o.queue_id and n.tenant = o.tenant and n.ends_at > o.ends_at
+                offset 0
+            ))
         order by o.ends_at
         limit v_max_rows
         for update skip locked

@@ -30,6 +30,7 @@ LOOK_TWICE = {
     "job_statuses",
     "queue_progress",
     "repair_sequences",
+    "runnable_jobs",
     "sample_queues",
     "wait_for_outcomes",
     "wait_for_results",

@@ -491,6 +491,7 @@ def let_go(client: Client) -> None:
     key = client.get_key("moves", "a", max_rows=1)
     assert (key.holder_id, key.waiting_count, key.paused_at) == (first, 1, paused.paused_at)
     assert [p.id for p in client.preview_payloads(key.waiting_ids)] == key.waiting_ids
+    assert [row.queue for row in client.runnable_jobs("moves", most=1)] == ["moves"]
     [busiest] = client.busiest_keys("moves", max_rows=1)
     assert (busiest.singleton_key, busiest.holder_state) == ("a", JobState.PENDING)
     [stat] = client.fifo_stats("moves")

@@ -1,6 +1,5 @@
 """The autoscaling query asks only for workers that would get jobs."""
 
-import re
 from pathlib import Path
 from uuid import uuid4
 
@@ -14,7 +13,6 @@ QUEUE = "order-events"
 
 def test_it_respects_pauses_and_max_running(conn):
     [query] = (step.statements for step in steps(PAGE) if "as workers" in step.statements)
-    [grant] = re.findall("`(grant execute .* to) autoscaler`", PAGE.read_text("utf-8"))
     role, tenant = (f"role_{uuid4().hex}" for _ in range(2))
 
     def workers():
@@ -25,7 +23,7 @@ def test_it_respects_pauses_and_max_running(conn):
     with conn.transaction(force_rollback=True):
         client = Client(connection=conn)
         client.create_fifo_queue(QUEUE)
-        conn.execute(f"create role {role} in role pgbaton_monitor; {grant} {role}")
+        conn.execute(f"create role {role} in role pgbaton_monitor")
         conn.execute(f"create role {tenant}")
         client.grant_queue(tenant, QUEUE, "enqueue")  # from now on, calls check their caller
         client.enqueue_batch(QUEUE, range(120), [str(n % 60) for n in range(120)])

@@ -175,6 +175,14 @@ def test_what_a_call_leaves_behind_is_explained(spark, dsn, client, caplog):
     assert "waits for the rate limit" in done.waiting_for[0]
 
 
+def test_a_paused_tenant_is_named(spark, dsn, client):
+    client.set_tenant_mode("q")
+    client.enqueue_job("q", singleton_key="a", tenant="bakery")
+    client.pause_tenant("q", "bakery", HOUR)
+    [reason] = process(spark, dsn, "q", print).waiting_for
+    assert "the pause of tenant 'bakery'" in reason
+
+
 def test_a_database_that_cannot_report_errors(spark, dsn, conn, client, caplog):
     conn.execute("drop function pgbaton.failed_attempts, pgbaton.job_statuses")
     assert process(spark, dsn, "q", print).errors == []

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from datetime import timedelta
 from typing import Any
 
 import psycopg
@@ -10,7 +11,7 @@ import pytest
 from sessions import Clock
 from workers import running, wait_for_state
 
-from pgbaton import Client, Fail, RunningJob, Worker
+from pgbaton import Client, Fail, Retry, RunningJob, Worker
 
 
 def test_fifo_events_are_logged(
@@ -181,3 +182,19 @@ def test_an_unencodable_error_is_still_logged(
     caplog.text.encode()
     assert "half a pair: \\ud800" in caplog.text
     assert "in handle" in caplog.text  # the traceback is there
+
+
+def test_a_block_does_not_count_the_wait_before_the_first_attempt(dsn, client, conn, caplog):
+    worker = Worker(dsn)
+
+    @worker.handler("orders")
+    def handle(job):
+        if job.attempt == 1:
+            raise Retry("busy", after=timedelta(0))
+
+    with Clock(conn) as clock, caplog.at_level(logging.INFO, "pgbaton.worker"):
+        job_id = client.enqueue_job("orders", singleton_key="a")
+        clock.advance(timedelta(seconds=89))
+        with running(worker):
+            wait_for_state(client, job_id, "completed")
+    assert "orders/a blocked for 0s" in caplog.text

@@ -14,6 +14,7 @@ from pgbaton.models import (
     PayloadPreview,
     QueueHistoryPoint,
     RetryCause,
+    RunnableCount,
 )
 
 
@@ -80,6 +81,28 @@ class InsightCalls(Caller):
         """
         return await self._rows(
             FailureCause, "failure_causes", {}, queue=text(queue), max_jobs=integer(max_jobs)
+        )
+
+    async def runnable_jobs(
+        self, queue: str | None = None, most: int | None = None
+    ) -> list[RunnableCount]:
+        """The number for autoscalers: the jobs that are running or could start now.
+
+        The role pgbaton_worker may call it too.
+
+        Args:
+            queue (str): only this queue; default all.
+            most (int): caps the jobs that could start in each queue, 1 to 1,000,000; default 1000.
+
+        Returns:
+            list[RunnableCount]: one for each queue, by name.
+
+        Raises:
+            NotPermitted: the role may neither monitor the queue nor work on it.
+            psycopg.errors.InvalidParameterValue: most is out of range.
+        """
+        return await self._rows(
+            RunnableCount, "runnable_jobs", {}, queue=text(queue), most=integer(most)
         )
 
     async def retry_causes(self, queue: str | None = None) -> list[RetryCause]:

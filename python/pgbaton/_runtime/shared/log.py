@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from datetime import datetime
 from typing import Any
 
 import psycopg
@@ -13,6 +14,7 @@ from pgbaton._util.text import sentence
 from pgbaton.models import ClaimedJob, OnExhausted, QueueInfo, elapsed
 
 log = logging.getLogger("pgbaton.worker")
+MOST_BLOCKS = 10_000
 
 
 class EventLog:
@@ -21,6 +23,8 @@ class EventLog:
     def __init__(self, worker_id: str) -> None:
         self._worker_id = worker_id
         self.fifo_queues: dict[str, QueueInfo] = {}
+        self._blocked_since: dict[int, datetime] = {}
+        """When the first attempt began, of the latest FIFO jobs that failed it here."""
 
     def worker(self, level: int, event: str, message: str) -> None:
         extra = {"pgbaton_event": event, "worker_id": self._worker_id}
@@ -50,6 +54,10 @@ class EventLog:
         if (queue := self.fifo_queues.get(job.queue)) is None:
             return
         if not is_final:
+            if job.attempt == 1:
+                self._blocked_since[job.id] = job.claimed_at
+                if len(self._blocked_since) > MOST_BLOCKS:
+                    del self._blocked_since[next(iter(self._blocked_since))]
             message = f"waiting for attempt {job.attempt + 1} of job {job.id} to complete"
             self._fifo(logging.INFO, job, f"blocked - {message}")
         elif queue.on_exhausted is OnExhausted.BLOCK:
@@ -58,9 +66,10 @@ class EventLog:
 
     def retry(self, job: ClaimedJob) -> None:
         if job.queue in self.fifo_queues:
-            age = elapsed(job.created_at, job.claimed_at).total_seconds()
+            since = self._blocked_since.get(job.id)
+            age = f" for {elapsed(since, job.claimed_at).total_seconds():.0f}s" if since else ""
             most = "unlimited" if job.max_attempts is None else job.max_attempts - 1
-            message = f"blocked for {age:.0f}s - current attempt on retry {job.attempt - 1}/{most}"
+            message = f"blocked{age} - current attempt on retry {job.attempt - 1}/{most}"
             self._fifo(logging.WARNING, job, message)
 
     def _fifo(self, level: int, job: ClaimedJob, message: str) -> None:

@@ -71,6 +71,7 @@ ONLY_SHOWN = {
     ("job_history", "run_at"),
     ("job_history", "started_at"),
     ("job_report", "last_retry_at"),
+    ("job_report", "snoozed_since"),
     ("job_wait", "blocked_at"),
     ("job_wait", "run_at"),
     ("key_block", "blocked_at"),
@@ -81,6 +82,8 @@ ONLY_SHOWN = {
     ("queue_grant", "granted_at"),
     ("schedule", "created_at"),
     ("subscription", "created_at"),
+    ("timed_pause", "previous_at"),
+    ("timed_pause", "snoozed_since"),
     ("upkeep_failure", "failed_at"),
     ("upkeep_failure", "failed_since"),
 }

@@ -118,7 +118,7 @@ class Monitor:
             f" {self.failures.retries:,} retries"
         )
         errors = [f"{each.attempts:,} x {excerpt(each.message)}" for each in causes]
-        usual = ("ready", "running") if count(rows, "running") else ()
+        usual = ("ready", "starting", "running") if count(rows, "running") else ()
         waits = [each.sentence for each in state.waiting_for if each.kind not in usual]
         return "\n  ".join([counts, *errors, *waits, *state.blocked_by])
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 
+from pgbaton._tenants import tenant_of
 from pgbaton.models import JobProgress, JobStatus
 from pgbaton.spark._errors import shortened
 from pgbaton.spark._remaining import UNFINISHED, excerpt
@@ -17,6 +18,7 @@ SILENCE = timedelta(seconds=10)
 RATE_ADVICE = "That is beyond the horizon: pass rates_as_delays=True to leave such jobs for later"
 SENTENCES = {
     "ready": "a free worker, or a free slot in Spark",
+    "starting": "a worker, whose task is starting or has no slot in Spark yet",
     "crashed": "a new worker to run job {job} again, after {error}",
     "restart": "a new worker, after a worker's process died",
     "failed start": "a worker to start. The last start failed: {start_error}",
@@ -26,6 +28,8 @@ SENTENCES = {
     "concurrency limit": "the limit max_running",
     "backing_off": "a retry backoff: job {job} runs again in {wait}, after {error}",
     "delayed": "a delay, a snooze or the rate limit of a key: job {job} is due in {wait}",
+    "queue pause": "the end of the queue's pause: job {job} can start in {wait}",
+    "tenant pause": "the end of the pause of tenant {tenant}: job {job} can start in {wait}",
     "dependency": "jobs that must finish first; see why_not_running({job})",
     "silent worker": (
         "the lease of job {job}, which expires in {wait}. Its worker {worker} is silent, as after"
@@ -69,6 +73,7 @@ def waiting_for(
                 job=job.job_id,
                 job_type=shortened(job.job_type),
                 key=shortened(row.singleton_key),
+                tenant=shortened(tenant_of(job.job_tags)),
                 worker=shortened(job.worker_id),
                 wait=f"{(job.wait or timedelta()).total_seconds():,.0f} s",
                 error=excerpt(job.last_error or "an error"),
@@ -87,11 +92,16 @@ def _kind_of_ready(plan: Plan, job: JobStatus, has_crashed: bool) -> str:
         return "crashed"
     if has_crashed:
         return "restart"
-    return "list" if plan.lists else "ready"
+    if plan.lists:
+        return "list"
+    return "ready" if job.holds in (None, ["busy workers"]) else "starting"
 
 
 def _kind(plan: Plan, job: JobStatus) -> str:
     if job.worker_last_seen is not None:
         return "silent worker" if job.worker_last_seen > SILENCE else "running"
     has_type = plan.job_types is None or job.job_type in plan.job_types
-    return job.status if has_type and set(plan.tags) <= set(job.job_tags) else "other filter"
+    if not has_type or not set(plan.tags) <= set(job.job_tags):
+        return "other filter"
+    pauses = [hold for hold in job.holds or () if hold in ("queue pause", "tenant pause")]
+    return pauses[-1] if pauses and job.status == "delayed" else job.status

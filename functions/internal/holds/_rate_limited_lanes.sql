@@ -11,16 +11,20 @@ begin
         group by l.queue_id, l.tenant
     ), queues as materialized (
         select
-            q.queue_id, pgbaton._next_start(q.queue_id, pgbaton._now()) > until as is_limited,
-            pgbaton._has_tenant_rate(q.queue_id) as has_tenant_rate
+            q.queue_id, pgbaton._has_tenant_rate(q.queue_id) as has_tenant_rate, exists (
+                select from pgbaton._allowances(q.queue_id, '', pgbaton._now()) as a
+                where a.until > _rate_limited_lanes.until
+            ) as is_limited
         from (select distinct t.queue_id from tenants as t) as q
     )
     select unnest(t.ids) from tenants as t
     inner join queues as q on q.queue_id = t.queue_id
     where case
         when q.is_limited then true
-        when q.has_tenant_rate and t.tenant <> ''
-            then (pgbaton._tenant_capacity(t.queue_id, t.tenant, until)).held_by = 'rate'
+        when q.has_tenant_rate and t.tenant <> '' then exists (
+            select from pgbaton._allowances(t.queue_id, t.tenant, _rate_limited_lanes.until) as a
+            where a.hold = 'tenant rate'
+        )
     end;
 end;
 $$;

@@ -1,0 +1,35 @@
+-- The keys of a FIFO queue whose holder has been snoozed repeatedly, and since when that has held up the next job. A
+-- holder that has run for less than a minute since its last snooze still counts. Reads the leased jobs, and the 10,000
+-- retries and snoozed jobs that are due first.
+create or replace function pgbaton._snoozed_keys(queue_id integer, at timestamptz)
+returns table (singleton_key text, job_id bigint, snoozes bigint, since timestamptz)
+language plpgsql stable
+as $$
+begin
+    return query
+    select s.held_key, s.lo, r.snooze_count, greatest(r.snoozed_since, j.created_at, w.run_at)
+    from (
+        select d.lo, d.held_key, d.attempt + 1 as attempt
+        from pgbaton._delayed_spans(queue_id, '{retry}', 10000) as d
+        where d.held_key is not null and d.extra_attempts is not null
+        union all
+        select h.lo, h.held_key, h.attempt from only pgbaton.span as h
+        where h.lease_until is not null and (
+            h.queue_id = _snoozed_keys.queue_id and h.held_key is not null and h.extra_attempts is not null
+            and h.claimed_at > at - interval '1 minute'
+        ) is true
+    ) as s
+    cross join lateral (
+        select n.snooze_count, n.snoozed_since from pgbaton.job_report as n
+        where n.job_id = s.lo and n.snooze_attempt = s.attempt and n.snooze_count > 1
+        offset 0
+    ) as r
+    cross join lateral (
+        select n.lo, n.run_at from only pgbaton.span as n
+        where n.queue_id = _snoozed_keys.queue_id and n.singleton_key = s.held_key and n.state = 'waiting'
+        order by n.key_position
+        limit 1
+    ) as w
+    cross join lateral (select n.created_at from pgbaton.job as n where n.id = w.lo offset 0) as j;
+end;
+$$;

@@ -1,0 +1,90 @@
+-- For why_not_running: the sentences for a row of _job_holds. Null for the holds that come from the job's own state.
+create or replace function pgbaton._why_hold(
+    job pgbaton.job_info, queue pgbaton.queue, hold text, since timestamptz, until timestamptz
+)
+returns text
+language plpgsql volatile
+as $$
+declare
+    v_tenant constant text := pgbaton._tenant_of(job.tags);
+    v_claimable constant text := format('Job %s has been claimable since %s', job.id, since);
+    v_but constant text := format('Job %s is claimable, but ', job.id);
+    v_queue_call constant text := format(' Call pgbaton.set_queue_limits(%L, …) to change the limit.', queue.name);
+    v_tenant_call constant text := format(
+        ' Call pgbaton.set_tenant_limits(%L, %L, …) to change the limit.', queue.name, v_tenant
+    );
+    v_longest record;
+begin
+    select s.lo, s.worker_id, s.claimed_at, s.lease_until into v_longest from pgbaton.held_span as s
+    where hold in ('queue concurrency', 'tenant concurrency') and s.queue_id = queue.id and (
+        hold = 'queue concurrency' or (select l.tenant = v_tenant from pgbaton.lane as l where l.id = s.lane_id)
+    )
+    order by s.claimed_at, s.lo
+    limit 1;
+    return case hold
+        when 'key rate' then (
+            select format(
+                'Job %s can start at %s: its key "%s" in queue "%s" has reached the per-key rate limit of %s per %s.',
+                job.id, r.until, job.singleton_key, queue.name, r.size, r.refill
+            ) from pgbaton._key_rate(queue.id, job.singleton_key) as r
+        ) || v_queue_call
+        when 'queue pause' then v_but || format(
+            'a worker paused queue "%s" until %s. Call pgbaton.resume_queue(%L) to end that.',
+            queue.name, until, queue.name
+        )
+        when 'tenant pause' then v_but || format(
+            'its tenant "%s" is paused until %s. Call pgbaton.resume_tenant(%L, %L) to end that.',
+            v_tenant, until, queue.name, v_tenant
+        )
+        when 'queue rate' then v_but || (
+            select format(
+                'queue "%s" has reached its rate limit of %s per %s. The next job can start at %s.',
+                queue.name, l.size, l.refill, coalesce(pgbaton._next_start(queue.id, pgbaton._now()), until)
+            ) from pgbaton.queue_limit as l where l.queue_id = queue.id and l.kind = 'rate'
+        ) || v_queue_call
+        when 'queue concurrency' then v_but || (
+            select format(
+                'queue "%s" has reached its concurrency limit of %s. It starts when a running job finishes%s.',
+                queue.name, l.size,
+                '; job ' || v_longest.lo || ' of worker ' || v_longest.worker_id || ' has been running longest'
+            ) from pgbaton.queue_limit as l where l.queue_id = queue.id and l.kind = 'running'
+        ) || v_queue_call
+        when 'tenant rate' then v_but || (
+            select format(
+                'its tenant "%s" has reached its rate limit of %s per %s. Its next job can start at %s.',
+                v_tenant, l.rate_count, l.rate_interval, until
+            ) from pgbaton._tenant_limit(queue.id, v_tenant) as l
+        ) || v_tenant_call
+        when 'tenant concurrency' then v_but || (
+            select format('its tenant "%s" has reached its concurrency limit of %s.', v_tenant, l.max_running)
+            from pgbaton._tenant_limit(queue.id, v_tenant) as l
+        ) || v_tenant_call
+        when 'no worker' then v_claimable || format(
+            ', but no worker sent a heartbeat in the last two minutes. Start one for queue "%s".', queue.name
+        )
+        when 'other jobs' then v_claimable || format(
+            ', but no live worker handles queue "%s" and job type "%s". Start one that does.', queue.name, job.job_type
+        )
+        when 'other tags' then v_claimable || format(
+            ', but no live worker matches its tags %s. Start one that requires only tags from that list.', job.tags
+        )
+        when 'list' then v_claimable || format(
+            '. An idle worker of queue "%s" leaves out job type "%s": it waits up to max_wait for a list to fill, its '
+            'event loop is blocked, or it has no handler for that type.', queue.name, job.job_type
+        )
+        when 'offered' then v_claimable || format(
+            '. A limit of queue "%s" is shared with the jobs of another worker, which has up to %s to take its turn.',
+            queue.name, pgbaton._offer_time()
+        )
+        when 'busy workers' then v_claimable || ', but the workers that take it are busy: at capacity, or above '
+            'max_memory. Add workers or capacity, or set queue_capacity if another queue fills them.'
+        when 'idle workers' then v_claimable || '. A worker subscribes to it, but has not claimed it. If that lasts, '
+            'its log says whether it is stopping, above max_memory or cut off.'
+        when 'next claim' then v_claimable || format(
+            ': no worker has asked for queue "%s", job type "%s" and tags %s yet.', queue.name, job.job_type, job.tags
+        )
+    end || concat(' ' || pgbaton._why_silent(
+        v_longest.lo, v_longest.worker_id, queue.id, v_longest.claimed_at, v_longest.lease_until
+    ));
+end;
+$$;

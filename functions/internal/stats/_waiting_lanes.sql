@@ -1,0 +1,23 @@
+-- The lanes of a queue that have a claimable job, and since when the first one has been claimable. Reads one job for
+-- each of at most 1,000 lanes. Leaves out lanes under a timed pause.
+create or replace function pgbaton._waiting_lanes(queue pgbaton.queue)
+returns table (lane_id integer, since timestamptz)
+language plpgsql volatile
+as $$
+declare
+    v_heads constant pgbaton.lanes := pgbaton._queue_lane_heads(queue.id, queue.policy, 1000);
+begin
+    return query
+    select h.lane_id, greatest(j.created_at, s.run_at, s.changed_at)
+    from unnest(v_heads.lane_ids, v_heads.heads) as h (lane_id, position)
+    cross join lateral (
+        select n.lo, n.run_at, n.changed_at from pgbaton.claimable_span as n
+        where n.lane_id = h.lane_id and n.position = h.position
+        offset 0
+    ) as s
+    cross join lateral (
+        select k.created_at from pgbaton.job as k where k.id = s.lo offset 0
+    ) as j
+    where not pgbaton._has_holds() or pgbaton._lane_paused_until(h.lane_id, pgbaton._now()) is null;
+end;
+$$;

@@ -1,0 +1,38 @@
+-- The number for autoscalers: for each queue (or the named one), the jobs that are running plus those that could start
+-- now if there were enough workers. Jobs that a key, a parent, a delay, a pause or a limit holds do not count. Workers
+-- may call it too, for the queues that they may work on.
+-- most: caps the jobs that could start in each queue, at 1 to 1,000,000. Reads that many claimable and delayed jobs,
+-- one job of each lane that has any, and all leased jobs.
+-- Raises PB001, PB009, 22004 or 22023.
+create or replace function pgbaton.runnable_jobs(queue text default null, most integer default 1000)
+returns setof pgbaton.runnable_count
+language plpgsql volatile security definer
+set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+    v_worked constant integer[] := pgbaton._allowed_queues('work');
+    v_queue_ids integer[];
+begin
+    perform pgbaton._check_max_rows('most', most, 1000000);
+    if queue is null then
+        v_queue_ids := pgbaton._allowed_queues('monitor') || v_worked;
+    else
+        v_queue_ids := pgbaton._queue_filter(
+            queue, case when (pgbaton._require_queue(queue)).id = any (v_worked) then 'work' else 'monitor' end
+        );
+    end if;
+    return query
+    with held as materialized (
+        select s.queue_id, sum(s.hi - s.lo + 1)::bigint as jobs from pgbaton.held_span as s group by s.queue_id
+    )
+    select q.name, coalesce(h.jobs, 0) + pgbaton._startable_jobs(q, most)
+    from pgbaton.queue as q
+    left join held as h on h.queue_id = q.id
+    where v_queue_ids is null or q.id = any (v_queue_ids)
+    order by q.name;
+end;
+$$;
