@@ -26,7 +26,7 @@ public class Enqueue {
 
     /** One job: there when the transaction commits, never when it does not. */
     static void one(Connection connection) throws Exception {
-        try (PreparedStatement insert = connection.prepareStatement("insert into orders values (?)");
+        try (PreparedStatement insert = connection.prepareStatement("insert into orders values (?) on conflict do nothing");
                 PreparedStatement enqueue = connection.prepareStatement(
                     "select pgbaton.enqueue_job(?, ?::jsonb, singleton_key => ?, tags => ?,"
                     + " delay => ?::interval, backoff_schedule => ?)")) {

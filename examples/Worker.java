@@ -27,6 +27,7 @@ public class Worker {
     final String workerId = "java/" + ProcessHandle.current().pid();
     volatile boolean isStopping;
     volatile Job running;
+    volatile long nextBeat = System.nanoTime();
 
     Worker(Connection connection, String queue) {
         this.connection = connection;
@@ -76,18 +77,21 @@ public class Worker {
                 ResultSet rows = statement.executeQuery()) {
             rows.next();
             if (!rows.getString(1).equals("ok")) job.mustStop().set(true);  // cancelled, or lost
+            heartbeat();
         } catch (SQLException error) {
             System.err.println("the lease was not extended: " + error.getMessage());
         }
     }
 
     // 3. All jobs --------------------------------------------------------------------------------
-    void work() throws SQLException {
+    void work() throws SQLException, InterruptedException {
         ScheduledExecutorService keeper = Executors.newSingleThreadScheduledExecutor();
         keeper.scheduleAtFixedRate(this::extendLease, LEASE * 1000 / 3, LEASE * 1000 / 3, TimeUnit.MILLISECONDS);
         try {
+            heartbeat();
             registerIdle(true);
             while (!isStopping) {
+                heartbeat();
                 Job job = claim();
                 if (job != null) {
                     run(job);
@@ -95,10 +99,20 @@ public class Worker {
                     waitForWork(registerIdle(false));
                 }
             }
+            keeper.shutdown();
+            keeper.awaitTermination(LEASE, TimeUnit.SECONDS);  // a later heartbeat would register it again
             call("select pgbaton.unregister_worker(?)", workerId);
         } finally {
             keeper.shutdown();
         }
+    }
+
+    /** Sends one if it is due. Without them, monitoring counts no worker, and cannot tell when this one has died. */
+    void heartbeat() throws SQLException {
+        if (System.nanoTime() - nextBeat < 0) return;
+        nextBeat = System.nanoTime() + TimeUnit.SECONDS.toNanos(LEASE) / 3;
+        call("select pgbaton.worker_heartbeat(?, 1, subscriptions => jsonb_build_array(jsonb_build_object('queue', ?)))",
+                workerId, queue);
     }
 
     Job claim() throws SQLException {
@@ -134,6 +148,7 @@ public class Worker {
         long end = System.nanoTime() + (long) (seconds * 1e9);
         PGConnection notified = connection.unwrap(PGConnection.class);
         while (!isStopping && System.nanoTime() < end) {
+            heartbeat();
             long left = (end - System.nanoTime()) / 1_000_000;
             if (notified.getNotifications((int) Math.max(1, Math.min(left, 1000))).length > 0) return;
         }

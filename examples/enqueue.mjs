@@ -11,7 +11,7 @@ await client.query('create table if not exists orders (name text primary key)')
 
 // One job: there when the transaction commits, never when it does not.
 await client.query('begin')
-await client.query('insert into orders values ($1)', ['order 17'])
+await client.query('insert into orders values ($1) on conflict do nothing', ['order 17'])
 const { rows: [job] } = await client.query(
   `select pgbaton.enqueue_job($1, $2, singleton_key => $3, tags => $4, delay => $5,
     backoff_schedule => $6) as id`,

@@ -74,6 +74,14 @@ async function waitForWork(seconds) {
   await sleep(seconds * 1000, undefined, { signal: alarm.signal }).catch(() => {})
 }
 
+// Without heartbeats, monitoring counts no worker, and cannot tell when this one has died.
+async function heartbeat() {
+  await call(
+    'select pgbaton.worker_heartbeat($1, $2, subscriptions => $3)',
+    workerId, CAPACITY, JSON.stringify([{ queue }]),
+  )
+}
+
 async function registerIdle() {
   const [found] = await call(
     'select channel, extract(epoch from wait)::float8 as seconds from pgbaton.wait_for_jobs($1, $2)',
@@ -113,8 +121,13 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
   })
 }
 const extending = setInterval(extendLeases, (LEASE * 1000) / 3)
+let lastBeat = heartbeat()
+const beating = setInterval(() => { lastBeat = lastBeat.then(heartbeat) }, (LEASE * 1000) / 3)
+await lastBeat
 await work()
 clearInterval(extending)
+clearInterval(beating)
+await lastBeat // a later one would register the worker again
 await call('select pgbaton.unregister_worker($1)', workerId)
 await listener.end()
 await pool.end()

@@ -157,6 +157,15 @@ def test_jobs_run_in_order_and_failures_are_reported(
     assert client.list_workers() == []
 
 
+def test_an_idle_worker_keeps_sending_heartbeats(
+    dsn: str, client: Client, language: Language
+) -> None:
+    with working(language, dsn):
+        [first] = client.list_workers()
+        assert first.heartbeat_at is not None
+        until(lambda: client.list_workers()[0].heartbeat_at != first.heartbeat_at)
+
+
 def test_a_malformed_job_fails_alone(dsn: str, client: Client, language: Language) -> None:
     with working(language, dsn) as worker:
         payloads = [None, 5, "ann", [], ["to"], {}, {"to": None, "sleep": "long"}]
@@ -243,6 +252,7 @@ def test_values_of_all_kinds_are_enqueued(dsn: str, conn: Conn, language: Langua
     assert conn.execute("select name from orders").fetchall() == [("order 17",)]
     with Client(dsn) as client:
         assert client.get_job(1).max_attempts == 3  # a schedule of two waits
+    assert output(language.command("Enqueue", dsn))[1] == "4 more"  # it can be run again
 
 
 # The page ---------------------------------------------------------------------------------------
