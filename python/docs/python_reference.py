@@ -36,11 +36,13 @@ RESULTS = {"Results": "pgbaton.models", "Errors": "pgbaton.errors"}
 MODULES = {
     "Spark": "pgbaton.spark",
     "Metrics": "pgbaton.metrics",
+    "HTTP gateway": "pgbaton.http",
     "Tests": "pgbaton.testing",
     "Django": "pgbaton.django",
     "Django tasks": "pgbaton.django.tasks",
     "Django tests": "pgbaton.django.testing",
 }
+INSTALLER = ("install", "InstallError", "upgrade")
 HEADINGS = {"parameters": "Arguments", "attributes": "Attributes", "raises": "Raises"}
 
 Member = griffe.Object | griffe.Alias
@@ -204,6 +206,8 @@ def page() -> str:
     results = {member.name for path in RESULTS.values() for member in public(find(path))}
     others = (member for member in public(package) if member.name not in results)
     parts += section("Other classes and functions", "pgbaton", others)
+    installer = [find(f"pgbaton.install.{name}") for name in INSTALLER]
+    parts += section("Installation", "pgbaton.install", installer)
     for title, path in (MODULES | RESULTS).items():
         parts += section(title, path, public(find(path)))
     parts += ["## Superseded methods and plumbing", superseded, plumbing]

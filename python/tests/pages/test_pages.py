@@ -72,6 +72,7 @@ RUN_BY = {
     ("docs/tenants.md", "python"): "pages/test_guide_programs.py",
     ("docs/tenants.md", "sh"): "cli/test_tenant_command.py",
     ("docs/testing.md", "python"): "apps/test_example_apps.py",
+    ("docs/troubleshooting.md", "sh"): "pages/test_troubleshooting.py",
     ("docs/troubleshooting.md", "sql"): "pages/test_troubleshooting.py",
     ("docs/limits.md", "sh"): "cli/test_limit_commands.py",
     ("docs/worker.md", "python"): "worker/test_worker_docs.py",

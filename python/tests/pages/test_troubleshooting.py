@@ -1,9 +1,10 @@
-"""docs/troubleshooting.md is one psql session in a database where much has gone wrong."""
+"""The queries and commands of docs/troubleshooting.md, in a database where much has gone wrong."""
 
 from __future__ import annotations
 
 import contextlib
 import re
+import shlex
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,9 +14,11 @@ from typing import Any
 
 import psycopg
 import pytest
+from commands import Command
 from psql_pages import assert_prints_what_it_shows, comparable
 from psycopg.conninfo import make_conninfo
 from sessions import Clock
+from typer.testing import CliRunner
 
 from pgbaton import Client, _assemble
 
@@ -104,3 +107,28 @@ def without_numbers(text: str) -> str:
 @pytest.mark.parametrize("page", [PAGE, TRANSCRIPT], ids=["page", "transcript"])
 def test_the_page_shows_what_psql_prints(troubled_dsn: str, page: Path) -> None:
     assert_prints_what_it_shows(page, troubled_dsn, without_numbers)
+
+
+@pytest.mark.slow
+def test_the_commands_cure_their_incidents(dsn: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PGBATON_DSN", dsn)
+    monkeypatch.setattr("pgbaton.cli._io._is_asked", lambda: True)
+    run = Command(CliRunner())
+    with Client(dsn) as client:
+        make_trouble(client)
+        client.create_queue("webhooks")
+        client.set_tenant_mode("webhooks")
+        client.enqueue_batch("webhooks", range(3), tenant="acme")
+        retrying, failed, snoozed = client.claim_job_batch("worker-7", ["webhooks"])
+        client.fail_job(retrying.id, "down", retrying.lease_token, retry_in="1 hour")
+        client.fail_job(failed.id, "down", failed.lease_token, retryable=False)
+        client.release_jobs([snoozed.id], snoozed.lease_token, "1 hour")
+        for block in re.findall(r"```sh\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL):
+            for line in block.splitlines():
+                done = run(*shlex.split(line)[1:], input="y\n")
+                assert done.exit_code == (3 if line == "pgbaton doctor" else 0), done.output
+                assert not re.search("hint:| 0 jobs|no matching", done.stderr), line
+        [acme] = client.list_tenants("webhooks")
+        assert (acme.ready, acme.max_running, acme.held_by) == (3, 5, "pause")
+        assert client.list_dead_jobs() == []
+        assert not any(worker.running_jobs for worker in client.list_workers())
