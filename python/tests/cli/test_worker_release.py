@@ -4,6 +4,7 @@ import re
 
 import psycopg
 import pytest
+from internals import age_heartbeats
 
 from pgbaton import JobState
 
@@ -18,7 +19,7 @@ def held(client):
 
 def silence(dsn):
     with psycopg.connect(dsn) as conn:
-        conn.execute("update pgbaton.worker set heartbeat_at = heartbeat_at - interval '3 minutes'")
+        age_heartbeats(conn, ["killed"], "3 minutes")
 
 
 def test_only_a_silent_worker_is_marked(run, client, dsn, held):

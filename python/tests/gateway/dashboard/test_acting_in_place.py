@@ -3,6 +3,7 @@
 import psycopg
 import pytest
 from browser import filters, opened, row, show_job
+from internals import age_heartbeats
 from playwright.sync_api import expect
 
 pytestmark = pytest.mark.slow
@@ -38,11 +39,7 @@ def test_a_silent_worker_is_marked_and_released(page, client, gateway_dsn, queue
     answer(page, "Close")
     expect(worker.locator("th")).to_have_text(name)
     with psycopg.connect(gateway_dsn) as conn:
-        conn.execute(
-            "update pgbaton.worker set heartbeat_at = now() - interval '3 min'"
-            " where worker_id = %s",
-            [name],
-        )
+        age_heartbeats(conn, [name], "3 minutes")
     expect(worker.locator("th")).to_have_text(f"{name} silent")
     assert client.get_job(job_id).state == "active"
     worker.get_by_role("button").click()
