@@ -149,7 +149,6 @@ def list_(queue: MaybeQueue = None, dsn: Dsn = "", as_json: AsJson = False) -> N
     rows = [SimpleNamespace(**asdict(w), status="silent" if w.is_silent else None) for w in workers]
     columns = [
         "worker_id",
-        "status",
         "queues",
         "running_jobs",
         "capacity",
@@ -157,6 +156,7 @@ def list_(queue: MaybeQueue = None, dsn: Dsn = "", as_json: AsJson = False) -> N
         "silent_for",
         "asleep_at",
         "started_at",
+        "status",
     ]
     print_rows(rows, columns, as_json, "no workers")
     if any(worker.is_silent and worker.running_jobs for worker in workers):

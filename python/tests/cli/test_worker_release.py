@@ -27,7 +27,7 @@ def test_only_a_silent_worker_is_marked(run, client, dsn, held):
     silence(dsn)
     client.worker_heartbeat("well")
     listed = run("worker", "list")
-    assert re.findall(r"^(\w+) +silent", listed.stdout, re.MULTILINE) == ["killed"]
+    assert re.findall(r"^(\w+) .* silent *$", listed.stdout, re.MULTILINE) == ["killed"]
     assert "`pgbaton worker release WORKER`" in listed.stderr
     assert [row["is_silent"] for row in run.json("worker", "list")] == [True, False]
     assert "`pgbaton worker release" in run("doctor").stdout
