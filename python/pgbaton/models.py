@@ -61,6 +61,7 @@ __all__ = [
     "ScheduleInfo",
     "Sleep",
     "SubscriptionInfo",
+    "TenantFailures",
     "TenantInfo",
     "TenantMode",
     "UnreadableJson",
