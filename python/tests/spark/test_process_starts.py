@@ -1,5 +1,6 @@
 """When the driver of `process` starts tasks, and how many. These tests need no JVM."""
 
+from contextlib import closing
 from datetime import timedelta
 from itertools import product
 from math import inf
@@ -10,8 +11,10 @@ from drivers import until
 from test_process_tasks import call, client, logged  # noqa: F401
 
 from pgbaton import JobProgress
+from pgbaton.spark._work.driver.database import Database
 from pgbaton.spark._work.driver.demand import Demand
 from pgbaton.spark._work.driver.dispatcher import Dispatcher
+from pgbaton.spark._work.driver.monitor import Monitor
 from pgbaton.spark._work.driver.starts import Starts
 from pgbaton.spark._work.shared.plan import PARTITION_BLOCK, Plan, Report
 from pgbaton.spark._work.shared.shipping import TaskState
@@ -106,6 +109,20 @@ def test_a_worker_stays_for_jobs_that_come_at_a_steady_rate(monkeypatch):
     assert not worker.has_idled_enough(due_in=60)
     now = 16
     assert worker.has_idled_enough(due_in=59)
+
+
+def test_no_worker_is_asked_for_while_one_retries_a_job_of_another_type(call, client):  # noqa: F811
+    client.create_fifo_queue("mixed", retry_delay=timedelta(hours=1))
+    for job_type in ("mail", "sync"):
+        client.enqueue_job("mixed", singleton_key="a", job_type=job_type)
+    idle = call(print)
+    plan = Plan(**vars(idle.plan) | {"queues": ("mixed",), "job_types": ("sync",)})
+    with closing(Database(idle.database.dsn, plan, timedelta(days=1))) as database:
+        monitor = Monitor(plan, [database])
+        assert [each.kind for each in monitor.state().waiting_for] == ["other filter"]
+        [mail] = client.claim_job_batch("mailer", ["mixed"])
+        client.fail_jobs([mail.id], "503", lease_token=mail.lease_token)
+        assert [each.kind for each in monitor.state().waiting_for] == ["backing_off"]
 
 
 def rows(**jobs):

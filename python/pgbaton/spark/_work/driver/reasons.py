@@ -101,7 +101,8 @@ def _kind(plan: Plan, job: JobStatus) -> str:
     if job.worker_last_seen is not None:
         return "silent worker" if job.worker_last_seen > SILENCE else "running"
     has_type = plan.job_types is None or job.job_type in plan.job_types
-    if not has_type or not set(plan.tags) <= set(job.job_tags):
+    has_worker = job.status == "backing_off" or job.holds == ["busy workers"]
+    if not (has_worker or (has_type and set(plan.tags) <= set(job.job_tags))):
         return "other filter"
     pauses = [hold for hold in job.holds or () if hold in ("queue pause", "tenant pause")]
     return pauses[-1] if pauses and job.status == "delayed" else job.status
