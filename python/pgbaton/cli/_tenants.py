@@ -109,6 +109,12 @@ def tenants(
     if done:
         sentence = printable(f"queue {queue}: {', '.join(done)}")
         print_done({"queue": queue, "tenant": tenant}, sentence, as_json)
+        if enabled is False:
+            say(
+                "note: any pauses and limits of tenants are removed, so the jobs that they held can"
+                " start now; --on does not restore them",
+                "yellow",
+            )
         for note in _lifted(before, max_running, rate_count):
             say(printable(f"note: tenant {tenant} {note}"), "yellow")
         if tenant is not None and resume:

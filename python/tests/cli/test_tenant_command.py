@@ -188,3 +188,12 @@ def test_a_name_stays_text_and_is_in_no_metric(run, client):
     metrics = run.out("metrics", "--once")
     assert 'queue="mail"' in metrics
     assert "acme" not in metrics
+
+
+def test_turning_tenants_off_says_that_their_pauses_end(run, client):
+    assert "note" not in run(*TENANTS, "--on").stderr
+    client.enqueue_job("mail", {}, tenant="a")
+    run.out(*TENANTS, "a", "--pause", "1 hour")
+    assert "pauses and limits of tenants are removed" in run(*TENANTS, "--off").stderr
+    run.out(*TENANTS, "--on")
+    assert run.json(*TENANTS, "a")["tenants"][0]["paused_until"] is None
