@@ -23,6 +23,7 @@ declare
     -- serve one tenant.
     v_locks boolean := true;
     v_has_skipped boolean := false;
+    v_replaced bigint[] := '{}';  -- the positions of locked turns that have a stand-in
     v_after bigint := 0;
     v_page_size integer := 8;
     v_rows integer;
@@ -74,6 +75,7 @@ declare
     v_lane_ids integer[];
     v_picked record;
     v_is_held boolean;
+    v_ended pgbaton.taken_turn[];
     v_has_more boolean := false;
 begin
     jobs := 0;
@@ -83,7 +85,15 @@ begin
         for v_turn in v_turns loop
             v_rows := v_rows + 1;
             v_after := v_turn.place;
-            v_has_skipped := v_has_skipped or v_turn.tenant is null;
+            if v_turn.tenant is null then
+                v_has_skipped := true;
+                -- Through a joint turn, or under the queue's limit, a claim also locks the turns of other workers.
+                if v_turn.ring_id is null or free is not null then
+                    v_replaced := v_replaced || array(select v_turn.place where pgbaton._stand_in_for_turn(
+                        queue_id, priority, v_turn.lane_id, v_turn.ring_id, v_turn.place, ring_ids, tags
+                    ));
+                end if;
+            end if;
             continue when v_turn.tenant is null or v_turn.tenant = any (v_served);
 
             -- 1. How many jobs the tenant may start.
@@ -125,7 +135,9 @@ begin
                 v_lane_ids := array[v_turn.lane_id];
             else
                 v_own := pgbaton._lanes_in_turn(
-                    queue_id, priority, v_turn.tenant, ring_ids, open_ids, tags, passed, v_usage.lane_ids
+                    queue_id, priority, v_turn.tenant, ring_ids,
+                    case when v_replaced = '{}' then open_ids else ring_ids end,  -- a stand-in may open a ring
+                    tags, passed, v_usage.lane_ids, v_replaced
                 );
                 v_lane_ids := v_own.lane_ids;
             end if;
@@ -149,11 +161,21 @@ begin
                     v_usage
                 )::pgbaton.taken_turn;
             elsif v_lane_ids <> '{}' then
-                turns := turns || pgbaton._rotate_lanes(
+                v_ended := pgbaton._rotate_lanes(
                     queue_id, priority, v_turn.tenant, v_lane_ids, v_own.ring_ids, v_own.own_ids, v_own.positions,
                     v_picked.jobs, v_picked.lanes_read, v_picked.empty_ids, v_picked.short_ids, v_usage, v_is_held,
                     v_locks
                 );
+                if free is not null and v_locks and v_picked.jobs > 0 and not v_is_held then
+                    if exists (select from unnest(free) as p where p.queue_id = _pick_from_rings.queue_id
+                        group by p.kind having sum(p.units - p.used) <= batch_size)
+                    then
+                        turns := turns || pgbaton._turns_of_other_pools(
+                            queue_id, priority, v_turn.tenant, v_turn.place, v_lane_ids, v_picked.jobs
+                        );
+                    end if;
+                end if;
+                turns := turns || v_ended;
             end if;
             if v_wanted = 0 or v_picked.jobs < v_wanted and v_picked.lanes_read = cardinality(v_lane_ids) then
                 passed := passed || v_lane_ids;
@@ -173,6 +195,7 @@ begin
         else
             exit when not (v_locks and v_has_skipped);
             v_locks := false;
+            v_replaced := '{}';
             v_after := 0;
         end if;
     end loop;

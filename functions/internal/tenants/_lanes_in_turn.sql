@@ -1,9 +1,10 @@
 -- The lanes from which a claim serves a tenant, and their rings: all that have a turn or are in a joint turn. They come
 -- in the order of by_start, which is that of the tenant's usage if it has limits, and otherwise in that of their turns.
--- own_ids: those with a turn of their own. positions: the joint turns. The other arguments are those of _next_turns.
+-- own_ids: those with a turn of their own. positions: the joint turns. replaced: the positions of turns to ignore. The
+-- other arguments are those of _next_turns.
 create or replace function pgbaton._lanes_in_turn(
     queue_id integer, priority integer, tenant text, worker_ring_ids integer[], open_ids integer[], tags text[],
-    passed integer[], by_start integer[],
+    passed integer[], by_start integer[], replaced bigint[],
     out lane_ids integer[], out ring_ids integer[], out own_ids integer[], out positions bigint[]
 )
 language plpgsql stable
@@ -13,12 +14,13 @@ begin
         select l.lane_id, l.ring_id, j.position, l.ordinal
         from pgbaton._joint_turns_of(queue_id, tenant, priority) as j
         cross join lateral pgbaton._joint_lanes(j, worker_ring_ids, tags) as l
-        where l.lane_id <> all (passed)
+        where l.lane_id <> all (passed) and j.position <> all (replaced)
         union all
         select l.id, l.ring_id, t.position, null from pgbaton.lane as l
         cross join lateral (
             select n.position from pgbaton.turn as n
             where n.lane_id = l.id and n.position >= (select s.start from pgbaton._ring_start(l.ring_id) as s)
+                and (n.position <> all (replaced)) is true
             order by n.lane_id, n.position
             limit 1
         ) as t

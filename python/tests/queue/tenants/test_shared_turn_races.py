@@ -188,3 +188,43 @@ def test_an_open_claim_keeps_only_its_own_jobs_from_others(
     assert len(take(other, small_tenants + 1)) == small_tenants + 1
     assert len(take(db, 10)) == 10
     other.commit()
+
+
+@pytest.mark.parametrize("level", LEVELS[:2])
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+@pytest.mark.parametrize(("open_types", "types"), [("x", "y"), ("x", "yz"), ("xy", "yz"), ("", "")])
+def test_an_open_claim_leaves_a_tenant_its_turns(
+    db: Session, other: Session, level: str, end: str, open_types: str, types: str
+) -> None:
+    add(db, "a", "xyz" * 12)
+    add(db, "b", "y" * 16)
+    assert take(db) + take(db) == ["ax", "by"]
+    other.begin()
+    assert take(other, 1, open_types)[0][0] == "a"
+    starts = []
+    for _ in range(12):
+        db.begin(level)
+        starts += take(db, 1, types)
+        db.commit()
+    assert Counter(start[0] for start in starts[2:]) == {"a": 5, "b": 5}
+    assert {start[1] for start in starts if start[0] == "a"} == set(types or "xyz")
+    other.end(end)
+    assert Counter(take(db)[0][0] for _ in range(8)) == {"a": 4, "b": 4}
+
+
+def test_an_open_claim_at_the_limit_of_a_queue_leaves_a_tenant_its_turns(
+    db: Session, other: Session
+) -> None:
+    db.rows("select pgbaton.set_queue_limits('q', 2)")
+    add(db, "b", "y" * 8)
+    add(db, "a", "xy" * 8)
+    running = db.claim("q", 1)
+    other.begin()
+    assert take(other, 1, "x") == ["ax"]
+    starts = []
+    for _ in range(8):
+        db.complete(running)
+        running = db.claim("q", 1)
+        starts.append(db.one("select payload #>> '{}' from pgbaton.get_job(%s)", *running))
+    other.commit()
+    assert Counter(start[0] for start in starts[2:]) == {"a": 3, "b": 3}
