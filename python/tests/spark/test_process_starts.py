@@ -121,7 +121,7 @@ def test_no_worker_is_asked_for_while_one_retries_a_job_of_another_type(call, cl
         monitor = Monitor(plan, [database])
         assert [each.kind for each in monitor.state().waiting_for] == ["other filter"]
         [mail] = client.claim_job_batch("mailer", ["mixed"])
-        client.fail_jobs([mail.id], "503", lease_token=mail.lease_token)
+        client.fail_jobs([mail.id], ["503"], lease_token=mail.lease_token)
         assert [each.kind for each in monitor.state().waiting_for] == ["backing_off"]
 
 
