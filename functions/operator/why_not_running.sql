@@ -96,9 +96,9 @@ begin
         else coalesce(v_sentences[1], format('Job %s is about to become claimable.', job_id))
     end;
     v_answer := concat_ws(' ', v_answer, (
-        select string_agg(regexp_replace(s.sentence, '^Job \d+ is claimable, but', 'Also,'), ' ')
+        select string_agg(regexp_replace(s.sentence, '^Job [0-9]+ is claimable, but', 'Also,'), ' ')
         from (select distinct u.sentence from unnest(v_sentences) as u (sentence)) as s
-        where strpos(v_answer, s.sentence) = 0 and s.sentence !~ '^Job \d+ has been claimable'
+        where strpos(v_answer, s.sentence) = 0 and s.sentence !~ '^Job [0-9]+ has been claimable'
     ));
     if v_job.state in ('active', 'cancelling', 'failed') then
         v_answer := concat(v_answer, ' Also, ' || v_behind);
