@@ -312,7 +312,8 @@ select
     (select count(*) from pgbaton.suspect_job) as suspects,
     (select count(*) from pgbaton.lease_failure) as lease_failures,
     (select count(*) from pgbaton.inbox_row) as inbox_rows,
-    (select count(*) from pgbaton.enqueue_duplicate) as duplicates;
+    (select count(*) from pgbaton.enqueue_duplicate) as duplicates,
+    (select count(*) from pgbaton.timed_pause) as timed_pauses;
 
 -- Gives each key that has lost its holder an event, and leaves that to the next claim.
 create or replace function tap.restore_key_events() returns void
