@@ -1,5 +1,6 @@
 -- What holds the lanes of a queue whose first job has been claimable since before the given time: each hold, with the
--- queue or tenant that it concerns. Asks about the workers for the 20 oldest lanes that no limit holds.
+-- queue or tenant that it concerns. Asks about the workers for the 20 oldest lanes that no limit holds. A concurrency
+-- limit against which the jobs of a silent worker count is reported as that worker.
 create or replace function pgbaton._backlog_holds(queue pgbaton.queue, at timestamptz, before timestamptz)
 returns table (hold text, subject text)
 language plpgsql volatile
@@ -7,10 +8,18 @@ as $$
 declare
     v_lane pgbaton.lane;
     v_asked integer := 0;
+    v_silent jsonb;
 begin
     subject := format('"%s"', queue.name);
     select a.hold into hold from pgbaton._allowances(queue.id, '', at) as a where a.free = 0 limit 1;
     if found then
+        if hold = 'queue concurrency' then
+            v_silent := pgbaton._silent_workers(queue.id, at);
+        end if;
+        if v_silent ? '' then
+            hold := 'silent worker';
+            subject := format('"%s" (worker "%s")', queue.name, v_silent ->> '');
+        end if;
         return next;
         return;
     end if;
@@ -30,6 +39,14 @@ begin
             subject := format('"%s"', queue.name) || case
                 when hold in ('other jobs', 'list') then format(' (job type "%s")', v_lane.job_type) else ''
             end;
+        elsif hold = 'tenant concurrency' then
+            v_silent := coalesce(v_silent, pgbaton._silent_workers(queue.id, at));
+            if v_silent ? v_lane.tenant then
+                hold := 'silent worker';
+                subject := format(
+                    '"%s" (tenant "%s", worker "%s")', queue.name, v_lane.tenant, v_silent ->> v_lane.tenant
+                );
+            end if;
         end if;
         return next;
     end loop;

@@ -13,12 +13,17 @@ declare
     v_tenant_call constant text := format(
         ' Call pgbaton.set_tenant_limits(%L, %L, …) to change the limit.', queue.name, v_tenant
     );
+    v_lost_slot text;
     v_longest record;
 begin
-    select s.lo, s.worker_id, s.claimed_at, s.lease_until into v_longest from pgbaton.held_span as s
-    where hold in ('queue concurrency', 'tenant concurrency') and s.queue_id = queue.id and (
-        hold = 'queue concurrency' or (select l.tenant = v_tenant from pgbaton.lane as l where l.id = s.lane_id)
-    )
+    if hold in ('queue concurrency', 'tenant concurrency') then
+        v_lost_slot := pgbaton._why_slot_is_lost(queue, case when hold = 'tenant concurrency' then v_tenant end);
+        if v_lost_slot is not null then
+            return v_but || v_lost_slot;
+        end if;
+    end if;
+    select s.lo, s.worker_id into v_longest from pgbaton.held_span as s
+    where hold = 'queue concurrency' and s.queue_id = queue.id
     order by s.claimed_at, s.lo
     limit 1;
     return case hold
@@ -83,8 +88,6 @@ begin
         when 'next claim' then v_claimable || format(
             ': no worker has asked for queue "%s", job type "%s" and tags %s yet.', queue.name, job.job_type, job.tags
         )
-    end || concat(' ' || pgbaton._why_silent(
-        v_longest.lo, v_longest.worker_id, queue.id, v_longest.claimed_at, v_longest.lease_until
-    ));
+    end;
 end;
 $$;

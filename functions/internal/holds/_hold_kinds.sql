@@ -7,7 +7,9 @@ as $$
     select k.hold, k.status, k.advice from (
         values
         ('running', 'running', null),
-        ('silent worker', 'running', null),
+        ('silent worker', 'running',
+            'the jobs of a silent worker count against max_running. If it is dead, '
+            'pgbaton.mark_worker_unresponsive() releases them.'),
         ('failed', 'failed', null),
         ('paused queue', 'paused queue', null),
         ('paused key', 'paused key', null),
