@@ -51,7 +51,7 @@ begin
     check_name := 'paused jobs';
     is_warn := v_stuck.paused_queues is not null or v_stuck.paused_keys is not null;
     is_bad := false;
-    select case when not is_warn then 'No job waits in a paused queue or key.' else concat_ws(
+    select case when is_warn then concat_ws(
         ' ',
         'Paused queues with jobs: ' || pgbaton._first_five(
             array_agg(format('"%s"', q.name) order by q.name) filter (where q.id = any (v_stuck.paused_queues))
@@ -65,7 +65,7 @@ begin
     -- These end by themselves, so they are no reason to warn.
     select concat_ws(' ', detail, 'Timed pauses of the queue or of tenants: ' || pgbaton._first_five(
         array_agg(format('"%s"', q.name) order by q.name)
-    ) || '. pgbaton.get_tenant_mode() and list_tenants() show them.')
+    ) || '. Their jobs wait until they end. pgbaton.get_tenant_mode() and list_tenants() show them.')
     into detail
     from pgbaton.queue as q
     where q.id = any (array(
@@ -74,6 +74,7 @@ begin
         where p.ends_at > v_now and p.paused_at < p.ends_at
         limit 1000
     )) and (queue_ids is null or q.id = any (queue_ids));
+    detail := coalesce(nullif(detail, ''), 'No paused queue has a claimable job, and no job waits in a paused key.');
     return next;
 end;
 $$;

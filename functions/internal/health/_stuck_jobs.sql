@@ -62,7 +62,13 @@ begin
     from pgbaton.paused_key as k
     cross join lateral (
         select n.lo from pgbaton._key_holders(k.queue_id, k.singleton_key) as n
-        where (n.state in ('pending', 'retry', 'unknown_retry')) is true
+        where case when n.state in ('pending', 'retry', 'unknown_retry') then true else (
+            -- The holder has failed or is running, so the pause holds only the jobs behind it.
+            select true from only pgbaton.span as w
+            where w.queue_id = k.queue_id and w.singleton_key = k.singleton_key and w.state = 'waiting'
+            order by w.key_position
+            limit 1
+        ) end
         offset 0
     ) as s
     where queue_ids is null or k.queue_id = any (queue_ids)
