@@ -20,9 +20,14 @@ begin
         ) as q
         cross join lateral pgbaton._snoozed_keys(q.id, at) as k
         union all
-        select concat('tenant "' || nullif(t.tenant, '') || '" of ', format('queue "%s"', q.name)), t.since, ''
+        select
+            concat('tenant "' || nullif(t.tenant, '') || '" of ', format('queue "%s"', (q.queue).name)), t.since,
+            -- Only five are shown.
+            case when rank() over (order by t.since, t.queue_id, t.tenant) <= 5 then
+                ' (last paused by job ' || pgbaton._pausing_job(q.queue, t.tenant) || ')'
+            end
         from pgbaton._snoozed_tenants(at, v_before, queue_ids) as t
-        cross join lateral (select n.name from pgbaton.queue as n where n.id = t.queue_id offset 0) as q
+        cross join lateral (select n from pgbaton.queue as n where n.id = t.queue_id offset 0) as q (queue)
     ) as f
     where f.since < v_before;
     check_name := 'snoozed jobs';

@@ -13,6 +13,11 @@ declare
     v_tenant_call constant text := format(
         ' Call pgbaton.set_tenant_limits(%L, %L, …) to change the limit.', queue.name, v_tenant
     );
+    v_pausing constant text := ' Job ' || case hold
+        when 'queue pause' then pgbaton._pausing_job(queue, '')
+        when 'tenant pause' then pgbaton._pausing_job(queue, v_tenant)
+    end || ' asked for the pause and may ask again when it next runs, even after a resume; cancel it if it keeps '
+        'doing so.';
     v_lost_slot text;
     v_longest record;
 begin
@@ -34,12 +39,12 @@ begin
             ) from pgbaton._key_rate(queue.id, job.singleton_key) as r
         ) || v_queue_call
         when 'queue pause' then v_but || format(
-            'a worker paused queue "%s" until %s. Call pgbaton.resume_queue(%L) to end that.',
-            queue.name, until, queue.name
+            'a worker paused queue "%s" until %s.%s Call pgbaton.resume_queue(%L) to end the pause.',
+            queue.name, until, v_pausing, queue.name
         )
         when 'tenant pause' then v_but || format(
-            'its tenant "%s" is paused until %s. Call pgbaton.resume_tenant(%L, %L) to end that.',
-            v_tenant, until, queue.name, v_tenant
+            'its tenant "%s" is paused until %s.%s Call pgbaton.resume_tenant(%L, %L) to end the pause.',
+            v_tenant, until, v_pausing, queue.name, v_tenant
         )
         when 'queue rate' then v_but || (
             select format(
