@@ -27,7 +27,7 @@ begin
             job.id, v_holder.worker_id, v_holder.lo
         );
     end if;
-    return format('Job %s waits behind job %s of its key "%s", which is %s%s.%s',
+    return format('Job %s waits behind job %s of its key "%s", which is %s%s.%s%s',
         job.id, v_holder.lo, job.singleton_key, v_holder.state,
         case
             when v_holder.run_at = 'infinity'
@@ -42,7 +42,8 @@ begin
             else pgbaton._why_silent(
                 v_holder.lo, v_holder.worker_id, queue.id, v_holder.claimed_at, v_holder.lease_until
             )
-        end
+        end,
+        ' ' || pgbaton._why_holder_waits(job, queue, v_holder)
     );
 end;
 $$;
