@@ -82,7 +82,7 @@ begin
                     then format(' (attempt %s failed: %s)', v_job.attempt, v_job.error_message)
                 else ''
             end,
-            ' ' || pgbaton._why_snoozed(job_id, v_span)
+            ' ' || coalesce(pgbaton._why_snoozed(job_id, v_span), pgbaton._why_backoff(v_span, v_job.queue))
         )
         when v_causes.is_queue_paused then format(
             'Job %s is claimable, but queue "%s" is paused. Call pgbaton.resume_queue(%L).',

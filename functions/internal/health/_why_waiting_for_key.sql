@@ -38,7 +38,9 @@ begin
         end,
         ' ' || case
             when v_holder.state = 'failed' then pgbaton._why_failed(v_holder, queue.name)
-            when v_holder.lease_until is null then pgbaton._why_snoozed(v_holder.lo, v_holder)
+            when v_holder.lease_until is null then coalesce(
+                pgbaton._why_snoozed(v_holder.lo, v_holder), pgbaton._why_backoff(v_holder, queue.name)
+            )
             else pgbaton._why_silent(
                 v_holder.lo, v_holder.worker_id, queue.id, v_holder.claimed_at, v_holder.lease_until
             )
