@@ -5,6 +5,8 @@ returns table (check_name text, is_warn boolean, is_bad boolean, detail text)
 language plpgsql stable
 as $$
 declare
+    v_how_to_maintain constant text := ' Start a worker, or call pgbaton.run_maintenance() every minute, as '
+        '"pgbaton maintain --every 60" does. A worker with maintenance=False does not run it.';
     v_stale bigint;
     v_maintained_at timestamptz;
     v_has_only_claims boolean;
@@ -79,9 +81,9 @@ begin
                 v_failing.steps, v_failing.since, v_failing.names
             )
             when v_has_only_claims then
-                ' For more than an hour only claims have run it, and they apply no retention.'
-                ' Start a worker, or call pgbaton.run_maintenance() every minute.'
-            when is_warn then ' Start a worker, or call pgbaton.run_maintenance() every minute.'
+                ' For more than an hour only claims have run it, and they apply no retention and fire no schedules.'
+                || v_how_to_maintain
+            when is_warn then v_how_to_maintain
             else ''
         end;
     select a.at, a.reason into v_repair
