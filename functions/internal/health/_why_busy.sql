@@ -1,0 +1,29 @@
+-- For why_not_running: what the workers that may take a job hold instead, the three largest counts first; null if
+-- unknown. Names only queues that the caller may operate.
+create or replace function pgbaton._why_busy(job pgbaton.job_info, queue pgbaton.queue)
+returns text
+language plpgsql volatile
+as $$
+declare
+    v_operated_ids constant integer[] := pgbaton._allowed_queues('operate');
+    v_worker_ids constant text[] := array(
+        select w.worker_id from pgbaton._live_workers(queue, job.job_type, pgbaton._now()) as w
+        where w.subscribes and w.tags <@ job.tags
+    );
+begin
+    return (
+        select string_agg(format(
+            'Worker %s holds %s of queue "%s".',
+            h.worker_id, case h.jobs when 1 then '1 job' else h.jobs || ' jobs' end,
+            (select q.name from pgbaton.queue as q where q.id = h.queue_id)
+        ), ' ' order by h.jobs desc, h.worker_id, h.queue_id)
+        from (
+            select s.worker_id, s.queue_id, sum(s.hi - s.lo + 1) as jobs from pgbaton.held_span as s
+            where s.worker_id = any (v_worker_ids) and (v_operated_ids is null or s.queue_id = any (v_operated_ids))
+            group by s.worker_id, s.queue_id
+            order by 3 desc, 1, 2
+            limit 3
+        ) as h
+    );
+end;
+$$;
