@@ -34,7 +34,10 @@ begin
     order by v.status is not distinct from 'blocked' desc, p.ordinal
     limit 1;
     if not found or v_parent.status = 'settled' and v_parent.open_count = 1 then
-        return format('Job %s waited for jobs that have finished: the next claim releases it.', job_id);
+        return format(
+            'Job %s waited for jobs that have finished: the next claim releases it, or a later one if many jobs are '
+            'being released.', job_id
+        );
     elsif v_parent.status is null then
         return format(
             'Job %1$s waits for job %2$s, which is in a queue that you cannot access. '
