@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Annotated
@@ -18,7 +19,7 @@ from pgbaton.cli._hints import in_commands
 from pgbaton.cli._io import AsJson, Dsn, MaybeQueue, client_of, out, print_json, print_rows
 from pgbaton.cli._key_notes import ignored_keys
 from pgbaton.cli._tenant_notes import ignored_tenants
-from pgbaton.cli._text import one_line
+from pgbaton.cli._text import one_line, when
 from pgbaton.client import Client
 from pgbaton.models import HealthCheck
 
@@ -67,10 +68,19 @@ def doctor(
 
 def _failing_attempts(client: Client) -> Iterator[str]:
     with suppress(psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
-        for found in failing_queues(client.retry_causes()):
+        causes = client.retry_causes()
+        for found in failing_queues(causes):
             jobs = "1 job" if found.jobs == 1 else f"{found.jobs:,} jobs"
             cause = f"most common error: {one_line(found.error, 200)}"
-            yield f"attempts are failing in queue {found.queue}: {jobs} retrying; {cause}"
+            # A running job whose last attempt lost its lease may have no time of failure.
+            times = filter(None, (c.last_failed_at for c in causes if c.queue == found.queue))
+            last = max(times, default=None)
+            age = f"; the last failure was {when(last)}" if last else ""
+            options = f"--queue {shlex.quote(found.queue)} --state retry"
+            yield (
+                f"attempts are failing in queue {found.queue}: {jobs} retrying; {cause}{age}. If"
+                f" the cause is gone, `pgbaton job reschedule {options}` runs the waiting jobs now"
+            )
 
 
 def health_table(checks: list[HealthCheck]) -> Table:

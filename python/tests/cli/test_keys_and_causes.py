@@ -52,6 +52,10 @@ def test_doctor_notes_failing_attempts_without_changing_its_exit_code(run, clien
     done = run("doctor", "--strict", "--json")
     assert "attempts are failing in queue mail: 3 jobs retrying; most common" in done.stderr
     assert "[red]HTTP 503" in done.stderr
+    said = " ".join(done.stderr.split())
+    assert "the last failure was " in said
+    command = said.split("`")[1].split()
+    assert run.json(*command[1:], "--dry-run") == {"jobs": 3}
     assert "\x1b" not in done.stderr
     is_well = all(check["status"] == "ok" for check in json.loads(done.stdout))
     assert done.exit_code == (0 if is_well else 3)
