@@ -50,6 +50,8 @@ def doctor(
     with client_of(dsn) as client:
         checks = client.health()
         notes = [*_failing_attempts(client), *ignored_keys(client), *ignored_tenants(client)]
+        if any(c.check_name == "stale workers" and c.status != "ok" for c in checks):
+            notes[:0] = _silent_workers(client)
     findings = sorted((c for c in checks if c.status != "ok"), key=lambda c: c.status != "bad")
     if as_json:
         print_json(checks)
@@ -80,6 +82,17 @@ def _failing_attempts(client: Client) -> Iterator[str]:
             yield (
                 f"attempts are failing in queue {found.queue}: {jobs} retrying; {cause}{age}. If"
                 f" the cause is gone, `pgbaton job reschedule {options}` runs the waiting jobs now"
+            )
+
+
+def _silent_workers(client: Client) -> Iterator[str]:
+    with suppress(psycopg.errors.InsufficientPrivilege):
+        silent = [w.worker_id for w in client.list_workers() if w.is_silent and w.running_jobs]
+        for name in silent[:5]:
+            operand = f"{'-- ' if name.startswith('-') else ''}{shlex.quote(name)}"
+            yield (
+                f"worker {name} is silent and holds jobs; if it is dead,"
+                f" `pgbaton worker release {operand}` releases them"
             )
 
 
