@@ -12,12 +12,20 @@ export const withRelativeTimes = (text) => text.replace(TIMESTAMP, (whole, word,
   return `${word === "at " ? "" : "runs "}${relative(instant)}`;
 });
 
+const RELEASE = /(Call )?pgbaton\.mark_worker_unresponsive\((?:E?'(?:[^']|'')*')?\)/g;
+const RUN_NOW = /Call pgbaton\.reschedule_job\(E?'(?:[^']|'')*', (\d+)\) to run job \d+ now/g;
+
+// Names the buttons that may be on another page.
+export const withButtons = (text) => text
+  .replace(RELEASE, (_, call) => `${call ? "Use " : ""}"Release jobs" in Workers`)
+  .replace(RUN_NOW, 'Use "Run now" on job $1');
+
 // Drops the closing SQL advice, since buttons do the same, except for tenants. The job's own error is left as it is.
 export function explanation(why, error) {
   const start = error ? why.indexOf(`: ${error}`) : -1;
   const end = start < 0 ? 0 : start + error.length + 2;
   const quoted = start < 0 ? "" : withRelativeTimes(why.slice(0, start)) + why.slice(start, end);
-  return quoted + withRelativeTimes(why.slice(end).replace(SQL_ADVICE, ""));
+  return quoted + withRelativeTimes(withButtons(why.slice(end)).replace(SQL_ADVICE, ""));
 }
 
 const BUTTONS = {

@@ -2,7 +2,7 @@
 import { $, button, counted, duration, el, keepRows, many, manyCounted, note, now, number, queueLink, rate, setCount, setText, svg } from "./dom.js";
 import { askJson, isNarrowed, may } from "./gateway.js";
 import { pauseButton } from "./acts.js";
-import { withRelativeTimes } from "./explain.js";
+import { withButtons, withRelativeTimes } from "./explain.js";
 import { limitsButton, limitWords } from "./limits.js";
 
 const WINDOW = 3600; // seconds that a chart shows at most
@@ -221,7 +221,7 @@ function remainder(check) {
 function troubles(picture) {
   const checks = (picture.health.rows ?? []).map(remainder).filter(Boolean);
   if (picture.health.error) checks.push({ status: "warn", check_name: "health", detail: `The check failed: ${picture.health.error}` });
-  const said = (check) => ({ isBad: check.status === "bad", weight: check.status === "bad" ? Infinity : 0, what: check.check_name, text: withRelativeTimes(check.detail), links: [] });
+  const said = (check) => ({ isBad: check.status === "bad", weight: check.status === "bad" ? Infinity : 0, what: check.check_name, text: withRelativeTimes(withButtons(check.detail)), links: [] });
   const failing = new Map(picture.failing?.map((found) => [found.queue, found]));
   return [...checks.map(said), ...latest.map((queue) => troubleOf(queue, failing.get(queue.queue))).filter(Boolean)].sort((one, other) => other.weight - one.weight);
 }

@@ -50,6 +50,25 @@ def test_a_silent_worker_is_marked_and_released(page, client, gateway_dsn, queue
     client.unregister_worker(name)
 
 
+@pytest.mark.parametrize(
+    ("advice", "shown"),
+    [
+        ("Call pgbaton.mark_worker_unresponsive('it''s (1)') now.", "Use {} now."),
+        ("If so, pgbaton.mark_worker_unresponsive() helps.", "If so, {} helps."),
+    ],
+)
+def test_the_advice_to_release_a_worker_names_the_button(page, advice, shown):
+    explain = "async (why) => (await import('./static/explain.js')).explanation(why, null)"
+    said = page.evaluate(explain, f"It may be dead. {advice}")
+    assert said == "It may be dead. " + shown.format('"Release jobs" in Workers')
+
+
+def test_a_long_backoff_names_the_button(page, client, queue):
+    job_id = client.enqueue_job(queue, max_attempts=2)
+    fail(client, queue, retry_in="6 hours")
+    expect(show_job(page, job_id).locator(".why")).to_contain_text(f'"Run now" on job {job_id} if')
+
+
 def test_a_tenant_is_paused_resumed_and_limited(page, client, queue):
     client.set_tenant_mode(queue)
     client.set_tenant_limits(queue, max_running=5)
