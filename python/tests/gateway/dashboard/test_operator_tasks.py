@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 PAGE = (_assemble.source_root() / "docs" / "dashboard.md").read_text()
 COMMANDS = re.findall(r"^\| [^|]+ \| [^|]+ \| `([^`]+)` \|$", PAGE, re.M)
 # The clicks and fields that each task of the page takes from Home.
-STEPS = dict(enumerate([0, 4, 1, 1, 2, 3, 3, 3, 1, 4, 2, 1, 2, 4, 4, 5, 3, 2, 2, 1], 1))
+STEPS = dict(enumerate([0, 4, 1, 1, 2, 3, 3, 3, 1, 4, 2, 1, 2, 4, 4, 5, 3, 2, 2, 1, 3, 3], 1))
 # A click, a field that is filled in or chosen from, counted once.
 COUNTER = """
     window.steps = 0;
@@ -203,6 +203,24 @@ def see_workers(scene: Scene) -> None:
     expect(scene.page.locator("#workers tbody tr").first).to_contain_text("worker 1")
 
 
+def pause_tenant(scene: Scene) -> None:
+    scene.client.set_tenant_mode(scene.queue)
+    scene.client.enqueue_job(scene.queue, singleton_key="acme/1", tenant="acme")
+    scene.page.locator("#queues").get_by_role("link", name=scene.queue).click()
+    scene.click("Pause", "#queue-tenants")
+    scene.yes("Pause")
+    expect(scene.page.locator("#queue-tenants")).to_contain_text("paused")
+
+
+def release_worker(scene: Scene) -> None:
+    scene.client.enqueue_job(scene.queue, singleton_key="customer 4")
+    scene.client.claim_job_batch("worker 1", [scene.queue])
+    scene.nav("Workers")
+    scene.page.locator("#workers").get_by_role("button").first.click()
+    scene.yes("Release jobs")
+    scene.says("Released 1 job")
+
+
 TASKS: dict[int, Callable[[Scene], None]] = dict(
     enumerate(
         [
@@ -226,6 +244,8 @@ TASKS: dict[int, Callable[[Scene], None]] = dict(
             run_schedule,
             see_audit,
             see_workers,
+            pause_tenant,
+            release_worker,
         ],
         1,
     )
@@ -263,9 +283,9 @@ def scene(browser: Browser, desk: tuple[Served, Client]) -> Iterator[Scene]:
     client.drop_queue(queue, force=True)
 
 
-def test_the_guide_has_twenty_tasks() -> None:
-    assert list(STEPS) == list(TASKS) == list(range(1, 21))
-    assert len(COMMANDS) == 20
+def test_the_guide_has_these_tasks() -> None:
+    assert list(STEPS) == list(TASKS) == list(range(1, 23))
+    assert len(COMMANDS) == 22
 
 
 @pytest.mark.parametrize("number", TASKS)
