@@ -661,17 +661,27 @@ def may_have_skipped_locks(history, begin, end, seen_at):
     )
 
 
+def holds_a_suspect(history, call):
+    """Whether the worker of a claim held or got a job that two lost leases may have isolated.
+
+    Such a worker gets no isolated job of another cohort.
+    """
+    suspects = [c for c in history.claims if c.attempt > 2 and c.call.process == call.process]
+    holds = (hold_of(history, claim) for claim in suspects)
+    return any(c.call is call for c in suspects) or any(a < call.begin < b for a, b in holds)
+
+
 def nothing_stuck(history: History) -> list[str]:
     """No job waits longer than 5 s while claims of its queue come back short of what they asked.
 
     A longer gap between two probes counts as LONGEST_PROBE_GAP: the machine stalled, the server was
     down, or a failover lost the calls, so workers had no chance to take the job.
     """
-    hungry: dict[str, list[tuple[float, float]]] = defaultdict(list)
+    hungry: dict[str, list[tuple[float, float, Call]]] = defaultdict(list)
     for call in history.named("claim_job_batch"):
         if history.is_certain(call) and len(call.result) < call.args["size"]:
             for queue in call.args["queues"]:
-                hungry[queue].append((call.begin, call.end or inf))
+                hungry[queue].append((call.begin, call.end or inf, call))
     since: dict[tuple[Any, ...], float] = {}
     broken: dict[tuple[Any, ...], str] = {}
     previous = inf
@@ -687,9 +697,12 @@ def nothing_stuck(history: History) -> list[str]:
             first = max([first, *(c.end for c in starts if c.begin < probe.end)])
             claims = hungry[what[0]]
             place = bisect_left(claims, (first + STUCK_SECONDS, 0.0))
+            may_be_isolated = what[4] == "ready" and what[3] >= 2
             if what in broken or any(
-                end < probe.begin and not may_have_skipped_locks(history, begin, end, probe.begin)
-                for begin, end in claims[place:]
+                end < probe.begin
+                and not may_have_skipped_locks(history, begin, end, probe.begin)
+                and not (may_be_isolated and holds_a_suspect(history, call))
+                for begin, end, call in claims[place:]
             ):
                 seconds = probe.end - first
                 broken[what] = f"{what} for {seconds:.1f} s, while claims came back short"

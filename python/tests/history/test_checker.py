@@ -491,6 +491,20 @@ def test_a_short_claim_beside_one_that_asks_ahead(story, ahead, expected):
     assert story.broken() == expected
 
 
+@pytest.mark.parametrize(
+    ("attempts", "holder", "is_stuck"), [(2, "ann", False), (1, "ann", True), (2, "bob", True)]
+)
+def test_a_worker_with_an_isolated_job_gets_no_other(story, attempts, holder, is_stuck):
+    for _ in range(3):
+        story.claim(2, queue="standard", process=holder)
+        story.now += LEASE + 1
+    story.now -= LEASE
+    for _ in range(5):
+        story.call("probe", result=[["block", "k", 1, attempts, "ready"]])
+        story.claim()
+    assert ("nothing_stuck" in story.broken()) == is_stuck
+
+
 @pytest.mark.parametrize(("rounds", "expected"), [(1, set()), (3, {"nothing_stuck"})])
 def test_a_job_that_was_given_back_waits_anew(story, rounds, expected):
     waiting = [["block", "k", 1, 0, "ready"]]
