@@ -192,12 +192,12 @@ def test_planted_changes_of_behaviour_fail_the_check(tmp_path):
     [function] = code.glob("functions/*/resume_queue.sql")
     function.write_text(function.read_text().replace("\nbegin\n", "\nbegin\n    return;\n", 1))
     with (code / "python/pgbaton/__init__.py").open("a") as package:
-        package.write("\nClient.job_id_of = lambda self, queue, dedup_id: None\n")
+        package.write("\nClient.get_job = lambda self, job_id: None\n")
 
     command = [sys.executable, behaviour.__file__, "--code", code, "--output", tmp_path]
     command += ["-k", "resume_queue|test_earlier_calls"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 1, done.stdout + done.stderr
     assert "FAIL pgtap/functions/queue/resume_queue.pg" in done.stdout
-    assert "::test_enqueue_jobs_converts_the_fields_of_a_job" in done.stdout
-    assert "1 failed, 4 passed" in done.stdout
+    assert "::test_job_lines_may_have_numeric_keys" in done.stdout
+    assert "1 failed, 3 passed" in done.stdout
