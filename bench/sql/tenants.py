@@ -110,7 +110,7 @@ def cpu_ratio(queue: Queue, base: Queue, size: int) -> float:
 def cost(conn: Connection) -> Iterator[Figure]:
     base, queue = Queue(conn, 0, 40_000), Queue(conn, 1000, 40_000)
     conn.execute("vacuum analyze")
-    for size, goal in ((10, 2.0), (100, 1.7)):
+    for size, goal in ((10, 1.9), (100, 1.5)):
         name = f"Server CPU, FIFO with 1,000 tenants / without, claims of {size}"
         yield Figure(name, cpu_ratio(queue, base, size), goal)
 
