@@ -6,6 +6,7 @@ this module must not move.
 
 from __future__ import annotations
 
+import copyreg
 import inspect
 import logging
 import pickle
@@ -13,16 +14,16 @@ import re
 import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any, Literal, TypeAlias
 
 from pgbaton._client.tracing import type_name
+from pgbaton._runtime.delays import Delay, retry_interval, seconds_of, snooze_interval
 from pgbaton._runtime.frames import location_of, report_of
 from pgbaton._serde.arguments import (
     Interval,
     argument,
     check_function,
-    interval,
     result_value,
     wrong_type,
 )
@@ -45,14 +46,19 @@ class Retry(Exception):
 
     Args:
         message (str): what went wrong, for the operator.
-        after (timedelta): wait before the next attempt; default the job's or the queue's delay.
+        after (timedelta | datetime | str): wait before the next attempt, as for `Snooze`, but zero
+            means at once. Default: the job's or the queue's delay.
+
+    Raises:
+        TypeError, ValueError: `after` is no delay, or longer than 100 years.
     """
 
     def __init__(
-        self, message: str = "the handler asked for a retry", *, after: Interval | None = None
+        self, message: str = "the handler asked for a retry", *, after: Delay | None = None
     ) -> None:
         super().__init__(message)
-        interval(after)  # raises what is wrong with it
+        if after is not None:
+            seconds_of(after)  # raises what is wrong with it
         self.after = after
 
 
@@ -87,20 +93,29 @@ class Snooze(Exception):
     A FIFO job keeps its key meanwhile.
 
     Args:
-        delay (timedelta): when it is claimable again.
+        delay (timedelta | datetime | str): when it is claimable again: a duration, an aware
+            datetime, or the text of a Retry-After header. A time that has passed, or is less than
+            10 ms away, means a quarter of a second.
         pause (str): "tenant" or "queue": the other jobs of its tenant or queue wait as well, for up
             to an hour. Use it after a status 429. Default: only this job waits.
+
+    Raises:
+        TypeError, ValueError: it is no delay, or longer than 100 years; or the pause is unknown.
     """
 
     _pause: Literal["tenant", "queue"] | None = None  # a subclass may have a `pause` of its own
 
-    def __init__(self, delay: Interval, *, pause: Literal["tenant", "queue"] | None = None) -> None:
-        super().__init__(f"again in {delay}")
-        interval(delay)
+    def __init__(self, delay: Delay, *, pause: Literal["tenant", "queue"] | None = None) -> None:
+        super().__init__(f"again {'at' if isinstance(delay, datetime) else 'in'} {delay}")
+        seconds_of(delay)  # raises what is wrong with it
         if pause not in (None, "tenant", "queue"):
             raise ValueError(f'pause is {pause!r:.100}: pass "tenant" or "queue"')
         self.delay = delay
         self._pause = pause
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Skips `__init__`, which would get the message as the delay."""
+        return copyreg.__newobj__, (type(self), *self.args), vars(self)  # type: ignore[attr-defined]
 
 
 class Cancelled(Exception):
@@ -189,9 +204,14 @@ def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
     if isinstance(error, Cancelled):
         return Stopped()
     ruling = error if isinstance(error, Ruling) else matching_rule(error, rules or {})
-    if isinstance(ruling, Snooze):
-        return Released(ruling.delay, pause=ruling._pause)
-    retry_in = ruling.after if isinstance(ruling, Retry) else None
+    retry_in = None
+    try:
+        if isinstance(ruling, Snooze):
+            return Released(snooze_interval(ruling.delay), pause=ruling._pause)
+        if isinstance(ruling, Retry) and ruling.after is not None:
+            retry_in = retry_interval(ruling.after)
+    except (TypeError, ValueError) as refusal:  # the delay was assigned after `__init__`
+        return of_error(refusal.with_traceback(error.__traceback__))
     permanent = isinstance(ruling, Fail) and ruling.permanent
     report = "" if isinstance(error, Retry) else _traceback(error)
     kind, is_requested = type_name(type(error)), isinstance(ruling, Retry)

@@ -40,6 +40,10 @@ HUNG_AFTER = 1.0
 """A handler gets this long to clean up after its timeout or lease, before it counts as hung."""
 BUSY_KEY_DELAY = 1.0
 """A job is deferred by this much while a lost handler runs its key, or it would return at once."""
+SHORTEST_SNOOZE = 0.01
+"""A shorter Snooze counts as one whose time has passed."""
+PASSED_DELAY = 0.25
+"""The wait for a time that has passed, so that the worker does not spin if a job repeats it."""
 BLOCKED_KEY_LIMIT = 300.0
 """A worker counts as dead once a hung handler has held up a key this long: only a restart helps."""
 

@@ -164,13 +164,16 @@ def test_snooze_costs_no_attempt(client: Client, worker: Worker) -> None:
     assert job.run_at - job.claimed_at > timedelta(minutes=59)
 
 
+OVERFLOWING = "3000000000 months -250000000 years 1 hour"
+"""It adds up to an hour, but the server cannot read it."""
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "says"),
     [
-        (pgbaton.Snooze(timedelta(-1)), "its delay could not be stored: "),
-        (pgbaton.Snooze("a while"), "its delay could not be stored: "),
-        (pgbaton.Retry("closed", after="a while"), "closed (its delay could not be stored: "),
+        (pgbaton.Snooze(OVERFLOWING), "its delay could not be stored: "),
+        (pgbaton.Retry("closed", after=OVERFLOWING), "closed (its delay could not be stored: "),
     ],
 )
 @pytest.mark.parametrize("is_async", [False, True])

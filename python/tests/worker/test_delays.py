@@ -1,0 +1,151 @@
+"""The delays that `Snooze` and `Retry` accept."""
+
+import copy
+import pickle
+import random
+from datetime import UTC, datetime, timedelta, timezone
+from email.utils import format_datetime
+
+import psycopg
+import pytest
+from workers import running, wait_until
+
+from pgbaton import Retry, Snooze, Worker
+from pgbaton._runtime.delays import LONGEST, UNITS, seconds_of
+from pgbaton._runtime.outcomes import of_error
+
+HOUR = timedelta(hours=1)
+FLOOR = timedelta(seconds=0.25)
+PASSED = [
+    timedelta(seconds=-0.2),
+    timedelta.min,
+    "-1",
+    "5 minutes ago",
+    datetime(2020, 1, 1, tzinfo=UTC),
+    "Thu, 01 Jan 1970 00:00:00 GMT",
+]
+ZERO = [timedelta(0), "0", "0 seconds", "00:00:00", "PT0S"]
+POINTS = {
+    "datetime": lambda at: at.astimezone(timezone(-5 * HOUR)),
+    "HTTP date": lambda at: format_datetime(at, usegmt=True),
+    "RFC 850": lambda at: at.strftime("%A, %d-%b-%y %H:%M:%S GMT"),
+    "asctime": lambda at: at.ctime(),
+    "ISO 8601": lambda at: at.isoformat(),
+}
+
+
+@pytest.mark.parametrize("delay", [*PASSED, *ZERO, timedelta(microseconds=1)], ids=str)
+def test_a_snooze_is_never_immediate(delay):
+    assert of_error(Snooze(delay)).run_in == FLOOR
+
+
+def test_a_retry_is_immediate_only_for_zero():
+    assert {of_error(Retry(after=delay)).retry_in for delay in PASSED} == {FLOOR}
+    assert [of_error(Retry(after=delay)).retry_in for delay in ZERO] == ZERO
+
+
+@pytest.mark.parametrize("delay", [timedelta(milliseconds=10), HOUR, "120", " 120 ", "1 month"])
+def test_a_duration_is_sent_as_it_is(delay):
+    assert of_error(Snooze(delay)).run_in == of_error(Retry(after=delay)).retry_in == delay
+
+
+@pytest.mark.parametrize("form", POINTS)
+def test_a_point_in_time_becomes_the_time_until_then(form):
+    at = datetime.now(UTC).replace(microsecond=0) + HOUR
+    waits = (
+        of_error(Snooze(POINTS[form](at))).run_in,
+        of_error(Retry(after=POINTS[form](at))).retry_in,
+    )
+    assert all(at - datetime.now(UTC) <= wait <= HOUR for wait in waits)
+
+
+@pytest.mark.parametrize(
+    ("delay", "kind", "says"),
+    [
+        (float("nan"), TypeError, "nan is not a delay: pass a timedelta, an aware datetime"),
+        (float("inf"), TypeError, "inf is not a delay"),
+        (True, TypeError, "True is not a delay"),
+        (b"120", TypeError, "is not a delay"),
+        (120, TypeError, r"pass timedelta\(seconds=120\)"),
+        (datetime(2030, 1, 1), ValueError, "has no time zone"),
+        (timedelta.max, ValueError, "at most 100 years"),
+        (datetime.max.replace(tzinfo=UTC), ValueError, "at most 100 years"),
+        ("9" * 400, ValueError, "at most 100 years"),
+        ("101 years", ValueError, "at most 100 years"),
+        ("1,5h", ValueError, "ambiguous"),
+        *[
+            (text, ValueError, "is not a delay: pass ")
+            for text in ("", "a while", "NaN", "infinity", "120, 120", "5 moons", "2030-01-01", "P")
+        ],
+        ("Mon, 20 Nov 9999999999 12:00:00 GMT", ValueError, "is not a delay"),
+    ],
+    ids=lambda value: str(value)[:20],
+)
+def test_anything_else_is_refused_at_once(delay, kind, says):
+    for make in (Snooze, lambda delay: Retry(after=delay)):
+        with pytest.raises(kind, match=says):
+            make(delay)
+
+
+def test_a_snooze_needs_a_delay():
+    with pytest.raises(TypeError, match="None is not a delay"):
+        Snooze(None)
+
+
+def test_a_bad_delay_that_is_assigned_later_fails_the_attempt():
+    snooze = Snooze(HOUR)
+    snooze.delay = "a while"
+    assert of_error(snooze).message.startswith("ValueError: 'a while' is not a delay")
+
+
+def test_a_snooze_can_be_copied_to_another_process():
+    snooze = Snooze(HOUR, pause="queue")
+    for other in (pickle.loads(pickle.dumps(snooze)), copy.deepcopy(snooze)):  # noqa: S301
+        assert (str(other), of_error(other)) == (str(snooze), of_error(snooze))
+
+
+def test_text_is_read_as_the_server_reads_it(dsn):
+    chance = random.Random(1)  # noqa: S311
+    parts = ["1", "90", "1.5", ".5", "-2", "+3", "1:30", "1:30.5", "0:00:07", "1:75", "1-2", "1-13"]
+    parts += [f"2{space}{unit}" for unit in UNITS for space in ("", " ")]
+    parts += ["-1 day", "- 1 hour", "3 Milliseconds", "2 fortnights"]
+    texts = [*parts, "@ 1 minute", "1 day, 2:00:00", "3 4:05:06", "1 2 hours", "1h30m", "1 day ago"]
+    texts += ["PT5M", "P1W", "P1Y2M3DT4H5M6.5S", "P0001-02-03T04:05:06", "P00010203T040506"]
+    alone = len(texts)
+    texts += [" ".join(chance.sample(parts, chance.choice((2, 3)))) for _ in range(500)]
+    compared = """
+        select extract(epoch from i) - 5.25 * 86400 * extract(year from i)
+        from cast(%s::text as interval) as i
+    """
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        for number, text in enumerate(texts):
+            try:
+                expected = float(conn.execute(compared, [text]).fetchone()[0])
+            except psycopg.DataError:
+                if number >= alone:  # the server still refuses some odd combinations itself
+                    continue
+                expected = None
+            if expected is None or expected > LONGEST:
+                with pytest.raises(ValueError, match=r"delay|ambiguous"):
+                    seconds_of(text)
+            elif not text.endswith(("h 1", "h 90")):  # refused as ambiguous
+                assert seconds_of(text) == pytest.approx(expected), text
+
+
+@pytest.mark.parametrize("pause", [None, "queue"])
+@pytest.mark.parametrize("delay", [timedelta(0), PASSED[-1]], ids=str)
+def test_snoozes_without_a_wait_are_counted_and_use_no_attempt(dsn, client, delay, pause):
+    job_id = client.enqueue_job("orders", singleton_key="a", max_attempts=1)
+    worker, claims = Worker(dsn), []
+
+    @worker.handler("orders")
+    def refused_twice(job):
+        claims.append(job.claimed_at)
+        if len(claims) < 3:
+            raise Snooze(delay, pause=pause)
+
+    with running(worker):
+        wait_until(lambda: client.get_job(job_id).state in ("completed", "failed"))
+    job = client.get_job(job_id)
+    assert (job.state, job.attempt, job.snooze_count) == ("completed", 1, 2)
+    assert claims[2] - claims[0] >= 2 * FLOOR
