@@ -1,7 +1,7 @@
 -- Throughput, backlog, failures and latency of a queue over the last period, oldest first, with one point for each step
 -- in which run_maintenance or sample_queues ran. period and step are from 1 minute to 1 day. Rates are null for the
 -- first point, and are estimates above about 10,000 jobs between two samples or 5,000 live jobs.
--- Raises PB001, PB009, 22004 or 22023.
+-- Reads the samples of the period. Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.queue_history(
     queue text, period interval default '1 hour', step interval default '1 minute'
 )
@@ -17,6 +17,9 @@ as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
     v_now constant timestamptz := pgbaton._now();
+    v_since timestamptz;
+    v_first integer;
+    v_last integer;
 begin
     perform pgbaton._require_action(v_queue, 'monitor');
     if (period between '1 minute' and '1 day' and step between '1 minute' and '1 day') is not true then
@@ -25,6 +28,16 @@ begin
             message = format('period of %L or step of %L is out of range', period, step),
             hint = 'Pass intervals from 1 minute to 1 day.';
     end if;
+    -- The rates of the first point need the step before it, which may lie behind a gap.
+    v_since := date_bin(step, v_now - period, 'epoch') - interval '1 microsecond';
+    if v_since > v_now - interval '1 day' then
+        v_since := date_bin(step, coalesce(
+            (pgbaton._last_sample(v_queue.id, pgbaton._sample_minute(v_since) + 1, v_since)).sampled_at, v_since
+        ), 'epoch');
+    end if;
+    v_since := greatest(v_since, v_now - interval '1 day');
+    v_first := pgbaton._sample_minute(v_since);
+    v_last := v_first + least(ceil(extract(epoch from v_now - v_since) / 60), 1439);
     return query
     with steps as (
         -- Counters only grow, so their maximum is their last value.
@@ -33,8 +46,13 @@ begin
             max(s.completed) as completed, max(s.failed_attempts) as failed_attempts, max(s.backlog) as backlog,
             max(s.dead_letters) as dead_letters, max(s.timed_jobs) as timed_jobs, max(s.wait_seconds) as wait_seconds,
             max(s.run_seconds) as run_seconds, max(s.oldest_ready_seconds) as oldest_ready_seconds
-        from pgbaton.queue_sample as s
-        where s.queue_id = v_queue.id and s.sampled_at between v_now - interval '1 day' and v_now
+        from (values (v_first, v_last), (0, v_last - 1440)) as r (first, last)  -- before and after midnight
+        cross join lateral (
+            select n.* from pgbaton.queue_sample as n
+            where n.queue_id = v_queue.id and n.minute between r.first and r.last
+            offset 0
+        ) as s
+        where s.sampled_at between v_since and v_now
         group by date_bin(step, s.sampled_at, 'epoch')
     ), changes as (
         select

@@ -53,7 +53,8 @@ create table pgbaton.lane (
     tags text[] not null,
     has_watermark boolean not null default false,
     tenant text collate "C" not null default '',
-    ring_id integer
+    ring_id integer,
+    other_ids integer
 );
 comment on table pgbaton.lane is
 'One row for each combination of queue, priority, job type and tags in use. A worker''s filter selects lanes, and a
@@ -72,10 +73,15 @@ comment on column pgbaton.lane.tenant is 'The tenant of its jobs; empty for none
 comment on column pgbaton.lane.ring_id is
 'For a tenant''s lane: the ring in which it takes turns. A ring is a lane without jobs, whose labels are those of its
 members without the tenant''s tag. Claims find only rings, so their cost does not depend on the number of tenants.';
+comment on column pgbaton.lane.other_ids is
+'Set if the lanes of the queue were counted when this one was added: how many of the lane ids issued until then did not
+count toward its max_lanes. The last id issued minus this number is an upper bound of the count from then on.';
 
 -- Enqueue: the first lane with a given tenant, priority, job type and tags. Claims: the lanes without a tenant.
 -- The last column puts the oldest lane first, whatever the sign of its id.
 create index lane_labels_idx on pgbaton.lane (queue_id, tenant, priority, job_type, tags, abs(id));
+-- The latest count of a queue's lanes, and of its rings.
+create index lane_other_ids_idx on pgbaton.lane (queue_id, (id < 0), other_ids) where other_ids is not null;
 
 create table pgbaton.setting (
     queue_id integer not null,

@@ -46,7 +46,8 @@ comment on column pgbaton.schedule.definitions is 'Hashes of the declared defini
 comment on column pgbaton.schedule.declared_at is
 'When declare_schedule last confirmed the current definition; null for a schedule of create_schedule.';
 
-create index schedule_queue_id_idx on pgbaton.schedule (queue_id);
+-- The schedules of a queue, and those that share a key.
+create index schedule_key_idx on pgbaton.schedule (queue_id, coalesce(singleton_key, ''));
 
 create type pgbaton.schedule_info as (
     name text,

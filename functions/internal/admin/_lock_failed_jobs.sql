@@ -33,7 +33,7 @@ begin
     ) as k;
     return array(
         select i.id from unnest(job_ids) with ordinality as i (id, ordinal)
-        where i.id = any (v_los)
+        where v_los[width_bucket(i.id, v_los)] = i.id
         order by i.ordinal
     );
 end;

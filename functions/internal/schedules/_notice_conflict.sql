@@ -11,8 +11,9 @@ begin
         return;
     end if;
     select c.description into v_description
-    from pgbaton._schedule_conflicts(at, array[queue.id]) as c
-    where name = any (c.names);
+    from pgbaton.schedule as s
+    cross join lateral pgbaton._schedule_conflict(at, queue, coalesce(s.singleton_key, '')) as c
+    where s.name = _notice_conflict.name and s.name = any (c.names);
     if found then
         raise notice using
             errcode = '01B02',

@@ -5,7 +5,7 @@ language plpgsql stable
 as $$
 declare
     v_start constant timestamptz := date_bin('1 minute', at, 'epoch');
-    v_minute constant integer := floor(extract(epoch from at) / 60) % 1440;
+    v_minute constant integer := pgbaton._sample_minute(at);
 begin
     return array(
         select q.id from pgbaton.queue as q

@@ -11,7 +11,7 @@ set jit = off
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();
-    v_minute constant integer := floor(extract(epoch from v_now) / 60) % 1440;
+    v_minute constant integer := pgbaton._sample_minute(v_now);
     v_max_rows constant integer := greatest(pgbaton._row_limit_in_time(10000), 16);
     v_max_live constant integer := v_max_rows / 2;
     v_last_job_id bigint;
