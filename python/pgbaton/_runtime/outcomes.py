@@ -6,18 +6,20 @@ this module must not move.
 
 from __future__ import annotations
 
+import asyncio
 import copyreg
 import inspect
 import logging
 import pickle
 import re
 import traceback
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal, TypeAlias, TypeGuard
 
 from pgbaton._client.tracing import type_name
+from pgbaton._runtime import timing
 from pgbaton._runtime.delays import Delay, retry_interval, seconds_of, snooze_interval
 from pgbaton._runtime.frames import location_of, report_of
 from pgbaton._serde.arguments import (
@@ -184,6 +186,7 @@ class Stopped:
 
 Outcome = Completed | Failed | Released | Stopped
 NO_RESULT = Completed()
+STOPS = (Cancelled, asyncio.CancelledError)
 
 
 def of_result(result: Any) -> Outcome:
@@ -203,7 +206,12 @@ def of_result(result: Any) -> Outcome:
 def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
     if isinstance(error, Cancelled):
         return Stopped()
-    ruling = error if isinstance(error, Ruling) else matching_rule(error, rules or {})
+    if _is_group(error):
+        return _combined(error, list(_of_members(error, rules or {})))
+    return _ruled(error, ruling_of(error, rules or {}))
+
+
+def _ruled(error: BaseException, ruling: Ruling | None) -> Failed | Released:
     retry_in = None
     try:
         if isinstance(ruling, Snooze):
@@ -211,19 +219,81 @@ def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
         if isinstance(ruling, Retry) and ruling.after is not None:
             retry_in = retry_interval(ruling.after)
     except (TypeError, ValueError) as refusal:  # the delay was assigned after `__init__`
-        return of_error(refusal.with_traceback(error.__traceback__))
+        return _ruled(refusal.with_traceback(error.__traceback__), None)
     permanent = isinstance(ruling, Fail) and ruling.permanent
     report = "" if isinstance(error, Retry) else _traceback(error)
     kind, is_requested = type_name(type(error)), isinstance(ruling, Retry)
     return Failed(message_of(error), permanent, retry_in, report, error, kind, is_requested)
 
 
+def _is_group(error: BaseException | None) -> TypeGuard[BaseExceptionGroup[BaseException]]:
+    return isinstance(error, BaseExceptionGroup) and not isinstance(error, Ruling)
+
+
+def members_of(error: BaseException | None) -> list[BaseException]:
+    """The exceptions in a group and in its nested groups; of any other exception, itself."""
+    if _is_group(error):
+        return [member for one in error.exceptions for member in members_of(one)]
+    return [] if error is None else [error]
+
+
+def is_plain_retry(error: BaseException | None) -> bool:
+    """Whether it is a Retry, or a group in which nothing else is a failure."""
+    failures = [one for one in members_of(error) if not isinstance(one, (Snooze, *STOPS))]
+    return bool(failures) and all(isinstance(one, Retry) for one in failures)
+
+
+def _of_members(group: BaseExceptionGroup[Any], rules: Rules) -> Iterator[Failed | Released]:
+    """The outcome of each member that did not merely stop.
+
+    A rule for the group's own type decides for all. One for every exception applies to each.
+    """
+    own = {kind: rule for kind, rule in rules.items() if kind not in (Exception, BaseException)}
+    if isinstance(ruling := ruling_of(group, own), Ruling):
+        causes = [one for one in members_of(group) if not isinstance(one, STOPS)]
+        yield from (_ruled(cause, ruling) for cause in causes or [group])
+        return
+    for member in group.exceptions:
+        if _is_group(member):
+            yield from _of_members(member, rules)
+        elif not isinstance(member, STOPS):
+            yield _ruled(member, ruling_of(member, rules))
+
+
+def _combined(group: BaseException, outcomes: list[Failed | Released]) -> Outcome:
+    """The gravest outcome with the longest delay, whatever their order."""
+    snoozes = [one for one in outcomes if isinstance(one, Released)]
+    failures = [one for one in outcomes if isinstance(one, Failed)]
+    waits = [one.run_in for one in snoozes]
+    waits += [one.retry_in for one in failures if one.retry_in is not None]
+    if not failures:
+        pauses = [one.pause for one in snoozes if one.pause]
+        pause = "queue" if "queue" in pauses else next(iter(pauses), None)
+        return Released(max(waits, key=seconds_of), pause=pause) if snoozes else Stopped()
+    failures.sort(key=lambda one: (not one.is_permanent, one.is_requested, one.message))
+    first = failures[0]
+    if any(one.retry_in is None for one in failures):  # "at once" must not switch off the backoff
+        waits = [wait for wait in waits if seconds_of(wait) > timing.PASSED_DELAY]
+    # One message for each type, so that the jobs of one cause have the same error.
+    others = {one.error_type: one.message for one in failures if one.error_type != first.error_type}
+    is_mixed = bool(others) and any(one.report for one in failures)
+    return replace(
+        first,
+        message=cleaned("; also ".join([first.message, *others.values()])),
+        retry_in=None if first.is_permanent else max(waits, key=seconds_of, default=None),
+        report=_traceback(group) if is_mixed else first.report,
+        error=group,
+    )
+
+
 def with_cause(outcome: Outcome) -> Outcome:
     """Adds the traceback of a Retry that was raised for another exception."""
-    if not (isinstance(outcome, Failed) and isinstance(error := outcome.error, Retry)):
-        return outcome
-    cause = error.__cause__ if error.__suppress_context__ else error.__context__
-    return outcome if cause is None else replace(outcome, report=_traceback(error))
+    if isinstance(outcome, Failed) and is_plain_retry(outcome.error):
+        for error in members_of(outcome.error):
+            cause = error.__cause__ if error.__suppress_context__ else error.__context__
+            if isinstance(error, Retry) and cause is not None:
+                return replace(outcome, report=_traceback(error))
+    return outcome
 
 
 def _traceback(error: BaseException) -> str:
@@ -244,8 +314,10 @@ def check_rules(rules: Rules | None) -> None:
                 check_function(rule, "a Fail, Retry or Snooze, or a function that returns one")
 
 
-def matching_rule(error: BaseException, rules: Rules) -> Ruling | None:
-    """What the handler's rules prescribe for an exception; None if no rule matches."""
+def ruling_of(error: BaseException, rules: Rules) -> Ruling | None:
+    """What an exception asks for, itself or by the handler's rules; None if no rule matches."""
+    if isinstance(error, Ruling):
+        return error
     rule = next((rules[kind] for kind in type(error).__mro__ if kind in rules), None)
     if rule is None or isinstance(rule, Ruling):
         return rule

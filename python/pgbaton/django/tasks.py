@@ -20,7 +20,7 @@ from django.utils.module_loading import import_string
 
 from pgbaton._runtime.handlers.hooks import Failure
 from pgbaton._runtime.jobs.run import RunningJob
-from pgbaton._runtime.outcomes import Cancelled, Fail, Snooze
+from pgbaton._runtime.outcomes import Fail, Failed, Snooze, of_error
 from pgbaton._serde.arguments import (
     Name,
     SingleJob,
@@ -557,9 +557,9 @@ def is_call(payload: Any) -> bool:
 
 
 def is_final(job: ClaimedJob, error: BaseException) -> bool:
-    if isinstance(error, Snooze | Cancelled):
+    if not isinstance(outcome := of_error(error), Failed):
         return False
-    if isinstance(error, Fail) and error.permanent:
+    if outcome.is_permanent:
         return True
     return job.max_attempts is not None and job.attempt >= job.max_attempts
 

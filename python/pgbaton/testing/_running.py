@@ -22,9 +22,9 @@ from pgbaton._runtime.outcomes import (
     Failed,
     Outcome,
     Released,
-    Retry,
     Stopped,
     Unstarted,
+    is_plain_retry,
 )
 from pgbaton._runtime.reporting.reporter import REFUSALS
 from pgbaton._runtime.reporting.translation import count_of, failure_instead, report_of
@@ -162,7 +162,7 @@ class Running:
                 answers = dict(zip(outcomes, await self._report(outcomes), strict=True))
         failures = [await self._settle(run, outcomes[run], answers.get(run)) for run in runs]
         for failure in filter(None, failures):
-            if self._raises and not isinstance(failure.error, Retry):
+            if self._raises and not is_plain_retry(failure.error):
                 raise failure.error or AssertionError(
                     f"job {failure.job.id} failed: {failure.message}"
                 )

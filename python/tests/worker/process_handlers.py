@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import multiprocessing
 import os
 import signal
@@ -84,3 +85,23 @@ def pause_if_asked(job):
     if job.payload:
         raise Snooze("1 hour", pause=job.payload)
     return job.tenant
+
+
+async def request(what):
+    errors = {
+        "snooze": Snooze("1 hour"),
+        "fail": Fail("gone"),
+        "rule": ConnectionError(),
+        "bug": ValueError("no such street"),
+    }
+    raise errors[what]
+
+
+async def in_task_group(job):
+    async with asyncio.TaskGroup() as group:
+        group.create_task(request(job.payload))
+        group.create_task(asyncio.Event().wait())
+
+
+def in_own_loop(job):
+    asyncio.run(in_task_group(job))

@@ -10,7 +10,7 @@ from typing import Any, NoReturn, TypeAlias
 
 from pgbaton._runtime.frames import is_raised_by_us
 from pgbaton._runtime.jobs.run import Handler, RunningJob
-from pgbaton._runtime.outcomes import UNSTORED, Cancelled, Fail, Retry, Snooze, message_of
+from pgbaton._runtime.outcomes import UNSTORED, Cancelled, Ruling, members_of, message_of
 from pgbaton._serde.codec import CodecError, Encode, Encoder
 
 Decode: TypeAlias = Callable[[RunningJob], Any]
@@ -69,9 +69,9 @@ class Coding:
             return job.payload
         try:
             return self.decode(job)
-        except (Cancelled, Fail, Retry, Snooze):
-            raise
         except Exception as error:
+            if all(isinstance(one, Cancelled | Ruling) for one in members_of(error)):
+                raise
             kind = f" of type {job.job_type}" if job.job_type else ""
             # An error of our own codec is the payload's fault, so it names no application line.
             cause = message_of(error, with_place=not is_raised_by_us(error))

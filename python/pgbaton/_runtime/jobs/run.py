@@ -22,6 +22,7 @@ from pgbaton._runtime.outcomes import (
     Rules,
     Stopped,
     UnstorableResult,
+    members_of,
 )
 from pgbaton._serde.arguments import integer, text
 from pgbaton.errors import InvalidState
@@ -268,7 +269,8 @@ class Run:
         if (
             self.is_reserved
             and isinstance(outcome, Failed)
-            and isinstance(outcome.error, InvalidState)
+            and outcome.error is not None
+            and all(isinstance(one, InvalidState) for one in members_of(outcome.error))
         ):
             return Released()  # it cannot complete itself before its predecessors are stored
         if isinstance(outcome, Stopped) and reason is None:

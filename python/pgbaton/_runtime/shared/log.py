@@ -8,7 +8,7 @@ from typing import Any
 
 import psycopg
 
-from pgbaton._runtime.outcomes import Failed, Retry, can_be_logged
+from pgbaton._runtime.outcomes import Failed, can_be_logged, is_plain_retry
 from pgbaton._util.log_filter import Block
 from pgbaton._util.text import sentence
 from pgbaton.models import ClaimedJob, OnExhausted, QueueInfo, elapsed
@@ -49,7 +49,7 @@ class EventLog:
             f"{what}: {failed.message}",
             Block(f"\n{failed.report}") if failed.report and not has_traceback else "",
             extra=self._fields("failed", job),
-            exc_info=None if isinstance(error, Retry) and not is_final else error,
+            exc_info=None if is_plain_retry(error) and not is_final else error,
         )
         if (queue := self.fifo_queues.get(job.queue)) is None:
             return

@@ -1,0 +1,152 @@
+"""What an exception group means, as a handler's task group raises it."""
+
+import asyncio
+from datetime import timedelta
+from itertools import permutations
+
+import anyio
+import process_handlers
+import pytest
+from process_handlers import in_own_loop, in_task_group
+
+from pgbaton import Cancelled, Fail, Retry, Snooze, Worker, task, testing
+from pgbaton._runtime.outcomes import Released, Stopped, of_error, with_cause
+
+HOUR = timedelta(hours=1)
+RULES = {ConnectionError: Snooze(HOUR)}
+
+
+def group(*members):
+    return BaseExceptionGroup("several", members)
+
+
+def meaning(*members, rules=None):
+    """Also checks that neither order nor nesting matters."""
+    orders = list(permutations(members))
+    groups = [group(*order) for order in orders]
+    groups += [group(group(group(first)), *rest) for first, *rest in orders]
+    outcomes = [of_error(one, rules) for one in groups]
+    [found] = {
+        (one.message, one.is_permanent, one.retry_in, one.is_requested)
+        if hasattr(one, "message")
+        else one
+        for one in outcomes
+    }
+    return found
+
+
+def test_a_fail_outranks_everything():
+    members = Fail("gone"), KeyError(), Retry("busy", after=HOUR), Snooze(HOUR), Cancelled()
+    assert meaning(*members) == ("gone; also KeyError; also busy", True, None, False)
+
+
+def test_a_snooze_hides_no_error_but_its_delay_holds():
+    assert meaning(KeyError(), Snooze(HOUR, pause="queue")) == ("KeyError", False, HOUR, False)
+    assert meaning(Retry("busy", after="60"), Snooze(HOUR)) == ("busy", False, HOUR, True)
+
+
+def test_an_error_keeps_its_backoff_beside_a_delay_of_zero():
+    assert meaning(KeyError(), Snooze("0"), Retry(after="0"))[2] is None
+    assert meaning(Retry(after="0"))[2] == "0"
+
+
+def test_snoozes_give_the_longest_delay_and_the_widest_pause():
+    members = Snooze("120", pause="queue"), Snooze(HOUR), Snooze("1 min", pause="tenant")
+    assert meaning(*members) == Released(HOUR, pause="queue")
+    assert meaning(*members[1:]) == Released(HOUR, pause="tenant")
+
+
+def test_cancellations_count_only_alone():
+    assert meaning(Cancelled(), asyncio.CancelledError()) == Stopped()
+    assert meaning(asyncio.CancelledError(), Snooze(HOUR)) == Released(HOUR)
+    assert meaning(Cancelled(), SystemExit(3))[0] == "SystemExit: 3"
+
+
+def test_errors_of_one_type_are_named_once():
+    assert meaning(OSError("a"), OSError("b"), OSError("a"))[0] == "OSError: a"
+
+
+def test_a_rule_for_every_exception_applies_to_each_member():
+    rules = {Exception: Fail(), **RULES}
+    assert meaning(ConnectionError(), Snooze("60"), rules=rules) == Released(HOUR)
+    assert meaning(ConnectionError(), KeyError(), rules=rules) == ("KeyError", True, None, False)
+
+
+@pytest.mark.parametrize("kind", [ExceptionGroup, BaseExceptionGroup])
+def test_a_rule_for_groups_decides_for_all_members(kind):
+    assert meaning(ConnectionError(), rules={kind: Fail(), **RULES})[:2] == (
+        "ConnectionError",
+        True,
+    )
+    seen, raised = [], group(ConnectionError())
+    assert of_error(raised, {kind: seen.append, **RULES}) == Released(HOUR)
+    assert seen == [raised]
+
+
+def test_the_traceback_shows_each_kind_of_error():
+    assert "KeyError: 'b'" in of_error(group(OSError("a"), KeyError("b"))).report
+    retry = Retry()
+    retry.__cause__ = OSError("down")
+    assert of_error(group(retry)).report == ""
+    assert "OSError: down" in with_cause(of_error(group(retry))).report
+
+
+async def with_anyio(job):
+    try:
+        async with anyio.create_task_group() as tasks:
+            tasks.start_soon(in_task_group, job)
+    except* Exception:
+        raise
+
+
+async def in_a_list(jobs):
+    errors = await asyncio.gather(*map(in_task_group, jobs), return_exceptions=True)
+    return {job.id: error for job, error in zip(jobs, errors, strict=True)}
+
+
+@task("mail", rules=RULES)
+async def as_a_task(what: str) -> None:
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(process_handlers.request(what))
+
+
+@pytest.mark.parametrize("mode", ["async", "anyio", "thread", "process", "list", "task", "testing"])
+def test_a_task_group_in_each_kind_of_handler(dsn, client, mode):
+    client.update_queue("mail", retry_delay=HOUR)
+    whats = ["snooze", "rule", "fail", "bug"]
+    worker, seen = Worker(dsn, capacity=1 if mode == "process" else 10), []
+    worker.on_error(lambda failure: seen.append(type(failure.error)))
+    if mode == "task":
+        worker.add(as_a_task)
+        ids = [as_a_task.enqueue(client, what) for what in whats]
+    else:
+        ids = client.enqueue_batch("mail", whats)
+    if mode == "list":
+        worker.batch_handler("mail", rules=RULES)(in_a_list)
+    else:
+        function = {"async": in_task_group, "anyio": with_anyio}.get(mode, in_own_loop)
+        worker.handler("mail", process=mode == "process", rules=RULES)(function)
+    if mode == "testing":
+        testing.run_jobs(client, worker, raise_errors=False)
+    else:
+        worker.run(burst=True)
+    jobs = [client.get_job(job_id) for job_id in ids]
+    assert [(job.state, job.attempt) for job in jobs] == [
+        ("retry", 0),
+        ("retry", 0),
+        ("failed", 1),
+        ("retry", 1),
+    ]
+    assert jobs[2].error_message == "gone"
+    assert jobs[3].error_message.startswith("ValueError: no such street (")
+    assert jobs[3].error_message.endswith(" in request)")
+    assert seen == [ExceptionGroup] * 2
+
+
+def test_run_jobs_does_not_raise_a_retry_from_a_group(client):
+    @task("mail")
+    def busy() -> None:
+        raise group(Retry(after=HOUR))
+
+    job_id = busy.enqueue(client)
+    assert testing.run_jobs(client, busy).retried == [job_id]
