@@ -3,6 +3,8 @@
 -- for each set of granted queues. asleep_at: since when the worker has been waiting for a notification. silent_for: the
 -- time since its last heartbeat, by the server's clock. queues: those whose jobs it holds or waits for. is_silent:
 -- its last heartbeat is over two minutes old; health warns if such a worker holds jobs. Reads all leased jobs.
+-- subscribed_queues, subscribed_job_types: the pairs that its heartbeats name, so also those that a busy worker
+-- handles. A null element stands for all.
 -- queue: only workers that hold its jobs, are idle and wait for them, or are restricted to it. Raises PB001 or PB009.
 create or replace function pgbaton.list_workers(queue text default null)
 returns setof pgbaton.worker_info
@@ -45,7 +47,8 @@ begin
                 and (coalesce(w.queue_ids, '{}') = '{}' or q.id = any (w.queue_ids))
             order by q.name
         ),
-        pgbaton._is_silent(w.heartbeat_at, pgbaton._now())
+        pgbaton._is_silent(w.heartbeat_at, pgbaton._now()),
+        e.queues, e.job_types
     from (
         select b.worker_id from pgbaton.worker as b
         union
@@ -59,6 +62,14 @@ begin
         select sum(o.jobs)::bigint as jobs, array_agg(o.queue_id) as queue_ids from running as o
         where o.worker_id = i.worker_id and (coalesce(w.queue_ids, '{}') = '{}' or o.queue_id = any (w.queue_ids))
     ) as r
+    cross join lateral (
+        select
+            array_agg(n.entry ->> 'queue' order by n.ordinal) as queues,
+            array_agg(n.entry ->> 'job_type' order by n.ordinal) as job_types
+        from jsonb_array_elements(w.subscriptions) with ordinality as n (entry, ordinal)
+        where v_visible is null
+            or (select q.id from pgbaton.queue as q where q.name = n.entry ->> 'queue') = any (v_visible)
+    ) as e
     left join asleep as s on s.worker_id = i.worker_id
     where v_allowed is null or r.jobs > 0 or w.queue_ids && v_allowed
         or v_visible is null and s.asleep_at is not null

@@ -49,8 +49,8 @@ begin
             job_id, v_span.worker_id, v_queue.id, v_span.claimed_at, v_span.lease_until
         )
         when v_job.state = 'active' then format(
-            'Job %s is running: worker %s claimed it at %s, and its lease expires at %s.',
-            job_id, v_job.worker_id, v_job.claimed_at, v_job.lease_until
+            'Job %s is running: worker %s claimed it at %s, and its lease expires at %s.%s',
+            job_id, v_job.worker_id, v_job.claimed_at, v_job.lease_until, ' ' || pgbaton._why_long_running(v_span)
         )
         when v_job.state = 'cancelling' then format(
             'Job %s is being cancelled: worker %s has not acknowledged it, and its lease expires at %s.',
@@ -70,8 +70,11 @@ begin
             case when v_job.holds_key then format('; key "%s" waits for it', v_job.singleton_key) else '' end
         )
         when v_job.finished_at is not null then format(
-            'Job %s has finished: %s%s at %s.',
-            job_id, v_job.state, coalesce(' and ' || v_job.resolution, ''), v_job.finished_at
+            'Job %s has finished: %s%s at %s.%s',
+            job_id, v_job.state, coalesce(' and ' || v_job.resolution, ''), v_job.finished_at,
+            case
+                when v_job.state = 'unscheduled' and v_job.resolution is null then ' It was cancelled before it ran.'
+            end
         )
         when v_job.state = 'waiting' then pgbaton._why_waiting_for_key(v_job, v_queue)
         when 'key rate' = any (v_holds) then v_sentences[1]

@@ -41,7 +41,6 @@ __all__ = ["Collector"]
 STATUS = {"ok": 0, "warn": 1, "bad": 2}
 LIVE_STATES = ("pending", "scheduled", "waiting", "processing", "retrying", "recovered")
 FINAL_STATES = ("completed", "failed", "stopped", "unscheduled", "unknown_stopped")
-HEARTBEAT_AGE = timedelta(minutes=2)
 MOST_RUNNABLE = 100_000
 
 
@@ -321,7 +320,7 @@ def top_keys(keys: list[FifoStat]) -> Iterator[Metric]:
 
 
 def worker_gauges(workers: list[WorkerInfo]) -> Iterator[Metric]:
-    alive = [w for w in workers if w.silent_for is not None and w.silent_for < HEARTBEAT_AGE]
+    alive = [w for w in workers if w.heartbeat_at is not None and not w.is_silent]
     stale = [w for w in workers if w not in alive and w.running_jobs]
     yield GaugeMetricFamily(
         "pgbaton_workers", "Workers with a heartbeat in the last two minutes.", len(alive)

@@ -29,6 +29,7 @@ __all__ = [
     "FifoStat",
     "FoundJobs",
     "HealthCheck",
+    "HealthNote",
     "IsolatedJob",
     "JobActions",
     "JobAttempt",
@@ -818,6 +819,10 @@ class WorkerInfo:
     """The queues whose jobs it holds or waits for."""
     is_silent: bool = False
     """Whether it has sent heartbeats, but none in the last two minutes."""
+    subscribed_queues: list[str | None] | None = None
+    """With `subscribed_job_types`, the pairs that it handles. An element None stands for all."""
+    subscribed_job_types: list[str | None] | None = None
+    """The job type of each element of `subscribed_queues`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -916,6 +921,17 @@ class HealthCheck:
 
 
 @dataclass(frozen=True, slots=True)
+class HealthNote:
+    """A long wait that fails no check, or a further fact on a finding of `health`."""
+
+    queue: str
+    hold: str
+    """What keeps the jobs from starting or ending, as in `job_statuses`."""
+    detail: str
+    """What was seen and what to do."""
+
+
+@dataclass(frozen=True, slots=True)
 class UnreadableJson:
     """Replaces a stored payload or result that `json.loads` cannot read.
 
@@ -976,7 +992,16 @@ def next_jobs(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> NextJo
     return NextJobs(read_rows(ClaimedJob, columns, claimed), read_rows(Verdict, names, refused))
 
 
-_NEWER_COLUMNS = frozenset({"snooze_count", "snoozed_since", "holds", "held_since"})
+_NEWER_COLUMNS = frozenset(
+    {
+        "snooze_count",
+        "snoozed_since",
+        "holds",
+        "held_since",
+        "subscribed_queues",
+        "subscribed_job_types",
+    }
+)
 """Last fields with a default, which a database that is not upgraded yet lacks."""
 
 

@@ -193,9 +193,11 @@ create type pgbaton.worker_info as (
     asleep_at timestamptz,
     silent_for interval,
     queues text[],
-    is_silent boolean
+    is_silent boolean,
+    subscribed_queues text[],
+    subscribed_job_types text[]
 );
 comment on type pgbaton.worker_info is
 'A worker. The columns from its heartbeats are null if it sends none; asleep_at: since when it waits to be
 notified; silent_for: time since its last heartbeat; queues: those whose jobs it holds or waits for;
-is_silent: it has stopped sending heartbeats.';
+is_silent: it has stopped sending heartbeats; subscribed_queues, subscribed_job_types: the pairs that it handles.';

@@ -1,6 +1,6 @@
 -- What holds the lanes of a queue whose first job has been claimable since before the given time: each hold, with the
 -- queue or tenant that it concerns. Asks about the workers for the 20 oldest lanes that no limit holds. A concurrency
--- limit against which the jobs of a silent worker count is reported as that worker.
+-- limit against which the jobs of a silent worker count is reported as that worker. Leaves out filling lists.
 create or replace function pgbaton._backlog_holds(queue pgbaton.queue, at timestamptz, before timestamptz)
 returns table (hold text, subject text)
 language plpgsql volatile
@@ -24,9 +24,9 @@ begin
         return;
     end if;
     for v_lane in
-        select l.* from pgbaton._waiting_lanes(queue) as w
+        select l.* from pgbaton._lane_waits(queue, at, before) as w
         cross join lateral (select n.* from pgbaton.lane as n where n.id = w.lane_id offset 0) as l
-        where w.since < before
+        where w.since < before and w.list_until is null
         order by w.since
     loop
         select a.hold, format('"%s" (tenant "%s")', queue.name, v_lane.tenant) into hold, subject

@@ -1,4 +1,5 @@
--- The checks of health() on how long claimable jobs have waited for a worker. queue_ids: null for all queues.
+-- The checks of health() on how long claimable jobs have waited for a worker, unless their list is filling.
+-- queue_ids: null for all queues.
 create or replace function pgbaton._health_of_backlog(at timestamptz, queue_ids integer[])
 returns table (check_name text, is_warn boolean, is_bad boolean, detail text)
 language plpgsql volatile
@@ -23,7 +24,10 @@ begin
         select
             q as queue, q.name, w.wait, case when w.wait > v_grace then pgbaton._has_worker(q, at) end as has_worker
         from pgbaton.queue as q
-        cross join lateral (select at - min(l.since) as wait from pgbaton._waiting_lanes(q) as l) as w
+        cross join lateral (
+            select at - min(l.since) as wait from pgbaton._lane_waits(q, at, at - v_grace) as l
+            where l.list_until is null
+        ) as w
         where not q.is_paused and (_health_of_backlog.queue_ids is null or q.id = any (_health_of_backlog.queue_ids))
         offset 0
     ) as f

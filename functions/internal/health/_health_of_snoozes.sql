@@ -5,7 +5,7 @@ language plpgsql volatile
 as $$
 declare
     v_max_wait constant interval := coalesce(pgbaton._longest_wait(), '15 minutes');
-    v_before constant timestamptz := at - least(v_max_wait, '1000 years');
+    v_before constant timestamptz := pgbaton._long_ago(at);
     v_found text[];
 begin
     select array_agg(format('%s since %s%s', f.subject, f.since, f.note) order by f.since, f.subject) into v_found

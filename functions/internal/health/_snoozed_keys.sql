@@ -7,7 +7,7 @@ language plpgsql stable
 as $$
 begin
     return query
-    select s.held_key, s.lo, r.snooze_count, greatest(r.snoozed_since, j.created_at, w.run_at)
+    select s.held_key, s.lo, r.snooze_count, greatest(r.snoozed_since, w.since)
     from (
         select d.lo, d.held_key, d.attempt + 1 as attempt
         from pgbaton._delayed_spans(queue_id, '{retry}', 10000) as d
@@ -24,12 +24,6 @@ begin
         where n.job_id = s.lo and n.snooze_attempt = s.attempt and n.snooze_count > 1
         offset 0
     ) as r
-    cross join lateral (
-        select n.lo, n.run_at from only pgbaton.span as n
-        where n.queue_id = _snoozed_keys.queue_id and n.singleton_key = s.held_key and n.state = 'waiting'
-        order by n.key_position
-        limit 1
-    ) as w
-    cross join lateral (select n.created_at from pgbaton.job as n where n.id = w.lo offset 0) as j;
+    cross join lateral pgbaton._next_in_key(queue_id, s.held_key) as w;
 end;
 $$;

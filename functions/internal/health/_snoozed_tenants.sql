@@ -25,10 +25,7 @@ begin
     loop
         queue_id := v_pause.queue_id;
         tenant := v_pause.tenant;
-        v_lane_ids := case
-            when tenant = '' then array(select l.id from pgbaton.lane as l where l.queue_id = v_pause.queue_id)
-            else array(select l.id from pgbaton._tenant_lanes(v_pause.queue_id, v_pause.tenant) as l (id))
-        end;
+        v_lane_ids := pgbaton._pause_lanes(queue_id, tenant);
         select max(h.finished_at) into v_completed_at
         from unnest(v_lane_ids) as l (id)
         cross join lateral (

@@ -11,7 +11,13 @@ declare
     v_but constant text := format('Job %s is claimable, but ', job.id);
     v_queue_call constant text := format(' Call pgbaton.set_queue_limits(%L, …) to change the limit.', queue.name);
     v_tenant_call constant text := format(
-        ' Call pgbaton.set_tenant_limits(%L, %L, …) to change the limit.', queue.name, v_tenant
+        '%s Call pgbaton.set_tenant_limits(%L, %L, …) to change the limit.',
+        (
+            select ' That is the queue''s default; no limits are set under this tenant''s name.'
+            from pgbaton._tenant_limit(queue.id, v_tenant) as l
+            where l.tenant = ''
+        ),
+        queue.name, v_tenant
     );
     v_pausing constant text := ' Job ' || case hold
         when 'queue pause' then pgbaton._pausing_job(queue, '')
@@ -78,10 +84,16 @@ begin
         when 'other tags' then v_claimable || format(
             ', but no live worker matches its tags %s. Start one that requires only tags from that list.', job.tags
         )
-        when 'list' then v_claimable || format(
-            '. An idle worker of queue "%s" leaves out job type "%s": it waits up to max_wait for a list to fill, its '
-            'event loop is blocked, or it has no handler for that type.', queue.name, job.job_type
-        )
+        when 'list' then v_claimable || case
+            when until is not null then format(
+                '. Its workers wait for a list to fill, which is no fault. The max_wait of its handler ends at %s.',
+                until
+            )
+            else format(
+                '. An idle worker of queue "%s" leaves out job type "%s": it waits up to max_wait for a list to '
+                'fill, its event loop is blocked, or it has no handler for that type.', queue.name, job.job_type
+            )
+        end
         when 'offered' then v_claimable || format(
             '. A limit of queue "%s" is shared with the jobs of another worker, which has up to %s to take its turn.',
             queue.name, pgbaton._offer_time()

@@ -41,8 +41,11 @@ begin
             when v_holder.lease_until is null then coalesce(
                 pgbaton._why_snoozed(v_holder.lo, v_holder), pgbaton._why_backoff(v_holder, queue.name)
             )
-            else pgbaton._why_silent(
-                v_holder.lo, v_holder.worker_id, queue.id, v_holder.claimed_at, v_holder.lease_until
+            else coalesce(
+                pgbaton._why_silent(
+                    v_holder.lo, v_holder.worker_id, queue.id, v_holder.claimed_at, v_holder.lease_until
+                ),
+                pgbaton._why_long_running(v_holder)
             )
         end,
         ' ' || pgbaton._why_holder_waits(job, queue, v_holder)

@@ -1,10 +1,10 @@
 -- Every hold. status: what job_statuses calls a due job under it. advice: for health(), if jobs wait long under it.
--- Must stay inlinable.
+-- lacks_worker: no live worker takes the job. Must stay inlinable.
 create or replace function pgbaton._hold_kinds()
-returns table (hold text, status text, advice text)
+returns table (hold text, status text, advice text, lacks_worker boolean)
 language sql immutable
 as $$
-    select k.hold, k.status, k.advice from (
+    select k.hold, k.status, k.advice, k.hold in ('no worker', 'other jobs', 'other tags') from (
         values
         ('running', 'running', null),
         ('silent worker', 'running',

@@ -30,18 +30,12 @@ begin
     if span.held_key is not null then
         v_key_opens_at := (pgbaton._key_rate(span.queue_id, span.held_key)).until;
     end if;
-    if v_status = 'waiting' then
-        select r.snoozed_since into v_snoozed_since from pgbaton.job_report as r
-        where r.job_id = _job_holds.job_id and r.snooze_attempt = span.attempt + 1;
+    if v_status in ('waiting', 'backing_off') then
+        select t.hold, t.snoozed_since into hold, v_snoozed_since from pgbaton._time_hold(job_id, span, at) as t;
     end if;
     -- A claim delays a job that the rate of its key holds back.
     if v_is_held and (v_status = 'waiting' and v_key_opens_at >= span.run_at) is not true then
-        hold := case
-            when v_snoozed_since is not null then 'snooze'
-            when v_status = 'waiting' then 'delay'
-            when v_status = 'backing_off' then 'backoff'
-            else v_status
-        end;
+        hold := coalesce(hold, v_status);
         since := coalesce(v_snoozed_since, case when v_status = 'paused key' then (
             select k.paused_at from pgbaton.paused_key as k
             where k.queue_id = span.queue_id and k.singleton_key = span.singleton_key
@@ -61,7 +55,13 @@ begin
     cross join lateral pgbaton._allowances(span.queue_id, n.tenant, at) as a
     where n.tenant is not null and a.free = 0 and (v_status = 'ready' or a.until >= v_due_at);
     if not found and not v_is_held then
-        return query select pgbaton._worker_hold(v_lane, at), v_waits_since, null::timestamptz;
+        until := (
+            select l.until from pgbaton.queue as q cross join pgbaton._listed_lanes(q, array[v_lane.id], at) as l
+            where q.id = span.queue_id
+        );
+        hold := case when until is null then pgbaton._worker_hold(v_lane, at) else 'list' end;
+        since := v_waits_since;
+        return next;
     end if;
 end;
 $$;

@@ -40,7 +40,8 @@ class Consumer:
         self.renewer = Renewer(context, self.executor.expect_end)
         self.subscriptions = Subscriptions(context, self.executor.can_start)
         self.waiter = Waiter(context, self.queues, self.subscriptions)
-        self.heartbeat = Heartbeat(context, queues)
+        handled = Subscriptions(context, can_start=lambda _: True).of_queues(queues)
+        self.heartbeat = Heartbeat(context, handled)
         self.lease_failures = LeaseFailures(context, queues, self.failure_hooks)
         self._fetching: asyncio.Task[None] | None = None
         self._may_be_listed = False

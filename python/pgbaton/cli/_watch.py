@@ -49,9 +49,8 @@ def doctor(
     """
     with client_of(dsn) as client:
         checks = client.health()
-        notes = [*_failing_attempts(client), *ignored_keys(client), *ignored_tenants(client)]
-        if any(c.check_name == "stale workers" and c.status != "ok" for c in checks):
-            notes[:0] = _silent_workers(client)
+        sources = (_long_waits, _failing_attempts, ignored_keys, ignored_tenants)
+        notes = [note for source in sources for note in source(client)]
     findings = sorted((c for c in checks if c.status != "ok"), key=lambda c: c.status != "bad")
     if as_json:
         print_json(checks)
@@ -85,15 +84,10 @@ def _failing_attempts(client: Client) -> Iterator[str]:
             )
 
 
-def _silent_workers(client: Client) -> Iterator[str]:
-    with suppress(psycopg.errors.InsufficientPrivilege):
-        silent = [w.worker_id for w in client.list_workers() if w.is_silent and w.running_jobs]
-        for name in silent[:5]:
-            operand = f"{'-- ' if name.startswith('-') else ''}{shlex.quote(name)}"
-            yield (
-                f"worker {name} is silent and holds jobs; if it is dead,"
-                f" `pgbaton worker release {operand}` releases them"
-            )
+def _long_waits(client: Client) -> Iterator[str]:
+    with suppress(psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
+        for note in client.health_notes():
+            yield f"queue {note.queue}: {in_commands(note.detail)}"
 
 
 def health_table(checks: list[HealthCheck]) -> Table:

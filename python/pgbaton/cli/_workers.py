@@ -21,6 +21,7 @@ import psycopg
 import typer
 
 from pgbaton._client.maintenance import CATCH_UP, seconds_to_next_call
+from pgbaton._client.subscribers import job_types_by_queue, with_subscribers
 from pgbaton._connection.policy import retry_delays
 from pgbaton._connection.transient import is_conflict, is_transient
 from pgbaton._runtime.system.restart import restart, run_reloading
@@ -43,7 +44,7 @@ from pgbaton.cli._stop import Stop
 from pgbaton.cli._text import duration
 
 if TYPE_CHECKING:
-    from pgbaton import Client
+    from pgbaton import Client, WorkerInfo
     from pgbaton.worker import Worker
 
 
@@ -139,14 +140,20 @@ def broken(module_name: str) -> NoReturn:
 def list_(queue: MaybeQueue = None, dsn: Dsn = "", as_json: AsJson = False) -> None:
     """Workers that sent heartbeats or hold jobs.
 
-    The status `silent` marks one whose last heartbeat is over two minutes old.
+    `queues` are those whose jobs it holds or waits for now, and `handles` all its queues and job
+    types. The status `silent` marks one whose last heartbeat is over two minutes old.
     """
     with client_of(dsn) as client:
         workers = client.list_workers(queue)
+        if queue is not None:
+            workers = with_subscribers(queue, workers, client.list_workers())
     if as_json:
         print_json(workers)
         return
-    rows = [SimpleNamespace(**asdict(w), status="silent" if w.is_silent else None) for w in workers]
+    rows = [
+        SimpleNamespace(**asdict(w), handles=_handles(w), status="silent" if w.is_silent else None)
+        for w in workers
+    ]
     columns = [
         "worker_id",
         "queues",
@@ -156,12 +163,20 @@ def list_(queue: MaybeQueue = None, dsn: Dsn = "", as_json: AsJson = False) -> N
         "silent_for",
         "asleep_at",
         "started_at",
+        "handles",
         "status",
     ]
     print_rows(rows, columns, as_json, "no workers")
     if any(worker.is_silent and worker.running_jobs for worker in workers):
         hint = "if it is dead, use `pgbaton worker release WORKER`"
         say(f"note: a silent worker holds jobs; {hint}", "yellow")
+
+
+def _handles(worker: WorkerInfo) -> str:
+    return ", ".join(
+        (queue or "all queues") + ("" if None in types else f" ({', '.join(map(str, types))})")
+        for queue, types in job_types_by_queue(worker).items()
+    )
 
 
 def release(

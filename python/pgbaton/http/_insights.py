@@ -12,6 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from pgbaton._client.aio.client import AsyncClient
+from pgbaton._client.subscribers import with_subscribers
 from pgbaton.http._responses import answer, number, queue_of
 from pgbaton.http._routes import Route
 from pgbaton.http._state import state_of
@@ -84,7 +85,9 @@ async def overview(request: Request) -> Response:
         "history": history,
         "tenants": await _tenants(client, queue, request.query_params.get("tenants_after")),
         "keys": await client.busiest_keys(queue),
-        "workers": await client.list_workers(queue),
+        "workers": with_subscribers(
+            queue, await client.list_workers(queue), await client.list_workers()
+        ),
         "settings": next((row for row in queues.get("rows", ()) if row.queue == queue), None),
     }
     return answer(for_browser(found))

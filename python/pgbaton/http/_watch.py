@@ -188,6 +188,7 @@ async def snapshot(
         "limits": await rows_or_error(client.list_queue_limits()) if with_limits else {},
         "workers": await rows_or_error(client.list_workers()),
         "health": await rows_or_error(client.health()),
+        "notes": (await rows_or_error(client.health_notes())).get("rows", []),
     }
 
 

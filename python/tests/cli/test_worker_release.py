@@ -52,3 +52,14 @@ def test_a_script_releases_with_yes(run, held):
     assert (missed.exit_code, "`pgbaton worker list`" in missed.stderr) == (0, True)
     done = run.json("worker", "release", "killed", "--yes")
     assert done == {"worker_id": "killed", "released": 1}
+
+
+def test_a_worker_that_is_busy_elsewhere_is_listed_for_its_queue(run, client, dsn):
+    client.create_queue("exports")
+    pairs = [("exports", None), ("mail", "welcome"), ("mail", "digest")]
+    for name in ("busy", "killed"):
+        client.worker_heartbeat(name, subscriptions=pairs)
+    client.worker_heartbeat("other", subscriptions=pairs[:1])
+    silence(dsn)
+    assert [row["worker_id"] for row in run.json("worker", "list", "mail")] == ["busy"]
+    assert "exports, mail (welcome, digest)" in run.out("worker", "list", "mail")

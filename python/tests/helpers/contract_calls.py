@@ -102,6 +102,9 @@ def limit_tenants(client: Client) -> None:
     assert [(one.name, one.failed) for one in client.tenant_failures("fair")] == [("a", 1)]
     client.skip_job("fair", job.id)
     client.pause_tenant("fair", "b", timedelta(hours=1))
+    held = client.enqueue_job("fair", tenant="b")
+    assert ("fair", "tenant pause") in [(note.queue, note.hold) for note in client.health_notes()]
+    client.cancel_jobs(job_ids=[held])
     [tenant] = client.list_tenants("fair", after="a", max_rows=1)
     assert (tenant.name, tenant.held_by, tenant.rate_interval) == (
         "b",

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import random
+from collections.abc import Sequence
 
 import psycopg
 
+from pgbaton._client.protocol import Subscription
 from pgbaton._connection.transient import is_transient
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
@@ -17,11 +19,11 @@ from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
 
 
 class Heartbeat:
-    def __init__(self, context: Context, queues: list[str]) -> None:
+    def __init__(self, context: Context, subscriptions: Sequence[Subscription]) -> None:
         self.claimed = asyncio.Event()
         self._context = context
         self._client = context.database.client
-        self._subscriptions = context.handlers.subscriptions(queues)
+        self._subscriptions = subscriptions
 
     async def serve(self) -> None:
         while True:

@@ -14,11 +14,13 @@ export const withRelativeTimes = (text) => text.replace(TIMESTAMP, (whole, word,
 
 const RELEASE = /(Call )?pgbaton\.mark_worker_unresponsive\((?:E?'(?:[^']|'')*')?\)/g;
 const RUN_NOW = /Call pgbaton\.reschedule_job\(E?'(?:[^']|'')*', (\d+)\) to run job \d+ now/g;
+const RESUME = /Call pgbaton\.resume_tenant\((?:E?'(?:[^']|'')*'(?:, )?){2}\)/g;
 
 // Names the buttons that may be on another page.
 export const withButtons = (text) => text
   .replace(RELEASE, (_, call) => `${call ? "Use " : ""}"Release jobs" in Workers`)
-  .replace(RUN_NOW, 'Use "Run now" on job $1');
+  .replace(RUN_NOW, 'Use "Run now" on job $1')
+  .replace(RESUME, 'Use "Resume" in the table of tenants on the queue\'s page');
 
 // Drops the closing SQL advice, since buttons do the same, except for tenants. The job's own error is left as it is.
 export function explanation(why, error) {

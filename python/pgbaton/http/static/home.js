@@ -223,7 +223,14 @@ function troubles(picture) {
   if (picture.health.error) checks.push({ status: "warn", check_name: "health", detail: `The check failed: ${picture.health.error}` });
   const said = (check) => ({ isBad: check.status === "bad", weight: check.status === "bad" ? Infinity : 0, what: check.check_name, text: withRelativeTimes(withButtons(check.detail)), links: [] });
   const failing = new Map(picture.failing?.map((found) => [found.queue, found]));
-  return [...checks.map(said), ...latest.map((queue) => troubleOf(queue, failing.get(queue.queue))).filter(Boolean)].sort((one, other) => other.weight - one.weight);
+  const ofQueues = latest.map((queue) => troubleOf(queue, failing.get(queue.queue))).filter(Boolean);
+  return [...checks.map(said), ...ofQueues, ...(picture.notes ?? []).map(noted)].sort((one, other) => other.weight - one.weight);
+}
+
+// A long wait that may be intended.
+function noted({ queue, detail }) {
+  const links = [["Details", `#queue/${encodeURIComponent(queue)}`]];
+  return { isNote: true, weight: -1, what: queue, text: withRelativeTimes(withButtons(detail)), links };
 }
 
 export function failingText({ jobs, error }) {
@@ -267,7 +274,7 @@ function showTroubles(picture) {
   if (list.dataset.said === key) return;
   list.dataset.said = key;
   list.replaceChildren(...shown.map((trouble) => el(
-    "li", { class: trouble.isBad ? "is-bad" : "" }, el("b", {}, trouble.what), trouble.text,
+    "li", { class: trouble.isBad ? "is-bad" : trouble.isNote ? "is-note" : "" }, el("b", {}, trouble.what), trouble.text,
     ...trouble.links.map(([word, href]) => el("a", { href, class: href.startsWith("?") ? "search" : "", "aria-label": `${word} of ${trouble.what}` }, word)),
   )));
   if (found.length > SHOWN) {

@@ -28,11 +28,16 @@ function updateWorker(row, worker) {
     (worker.tags ?? []).join(", "),
   ];
   words.forEach((text, n) => setText(row.cells[n + 1], text));
-  // The database sees only the queues whose jobs a worker holds or waits for right now, so they add up here.
-  const queues = [...new Set([...(row.queues ?? []), ...worker.queues])].sort();
-  if (queues.length !== row.queues?.length) {
-    row.queues = queues;
-    row.cells[4].replaceChildren(el("div", {}, ...queues.flatMap((queue) => [", ", queueLink(queue)]).slice(1)));
+  // Without subscriptions, the database sees only the queues whose jobs a worker holds or waits for now. They add up here.
+  const subscribed = worker.subscribed_queues ?? [];
+  row.queues = [...new Set([...(row.queues ?? []), ...worker.queues, ...subscribed.filter(Boolean)])].sort();
+  const handled = row.queues.map((queue) => {
+    const types = subscribed.flatMap((name, n) => (name === queue || name === null ? [worker.subscribed_job_types[n]] : []));
+    return [queue, types.length === 0 || types.includes(null) ? "" : ` (${types.join(", ")})`];
+  });
+  if (row.handled !== JSON.stringify(handled)) {
+    row.handled = JSON.stringify(handled);
+    row.cells[4].replaceChildren(el("div", {}, ...handled.flatMap(([queue, types]) => [", ", queueLink(queue), types]).slice(1)));
   }
   setTime(row.cells[5], worker.heartbeat_at);
   setTime(row.cells[6], worker.asleep_at);

@@ -133,3 +133,24 @@ def test_a_monitor_is_offered_nothing_and_refused(browser, guarded, client, queu
     for action in ("pause", "resume", "limits"):
         path = f"/ui/queues/{queue}/tenants/{action}"
         assert eye.status("POST", path, json={"tenant": "a", "seconds": 1}) == 403
+
+
+def test_home_notes_a_long_pause_and_leads_to_its_button(page, client, queue):
+    client.set_tenant_mode(queue)
+    client.enqueue_job(queue, tenant=MARKUP)
+    client.pause_tenant(queue, MARKUP, "31 days")
+    note = page.locator("#health li.is-note", has_text=queue)
+    expect(page.locator("#health li").first).to_be_visible()
+    if (more := page.locator("#health .more button")).count():
+        more.click()
+    expect(note).to_contain_text(f'Tenant "{MARKUP}" is paused until')
+    expect(note).to_contain_text('Use "Resume" in the table of tenants')
+    note.get_by_role("link").click()
+    page.locator("#queue-tenants").get_by_role("button", name="Resume").click()
+    expect(page.locator("#queue-tenants")).not_to_contain_text("paused")
+
+
+def test_a_busy_worker_shows_what_it_handles(page, client, queue):
+    client.worker_heartbeat(queue, subscriptions=[(queue, MARKUP), (queue, "b")])
+    expect(row(page, "workers", queue)).to_contain_text(f"{queue} ({MARKUP}, b)")
+    client.unregister_worker(queue)

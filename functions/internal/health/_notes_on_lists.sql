@@ -1,0 +1,22 @@
+-- For health_notes: the job types whose list has been filling since before the given time. queue_ids: null for all
+-- queues.
+create or replace function pgbaton._notes_on_lists(at timestamptz, before timestamptz, queue_ids integer[])
+returns table (queue text, hold text, detail text)
+language plpgsql volatile
+as $$
+begin
+    return query
+    select q.name, 'list', format(
+        'Jobs of type "%s" have been waiting since %s for a list to fill. The max_wait of their handler ends at %s.',
+        l.job_type, min(w.since), min(w.list_until)
+    )
+    from pgbaton.queue as q
+    cross join lateral pgbaton._lane_waits(q, at, before) as w
+    cross join lateral (select n.job_type from pgbaton.lane as n where n.id = w.lane_id offset 0) as l
+    where not q.is_paused and (queue_ids is null or q.id = any (queue_ids)) and w.list_until is not null
+        and exists (select from pgbaton.worker as k where k.subscriptions @? '$[*].max_wait')
+    group by q.name, l.job_type
+    order by min(w.since), 1, l.job_type
+    limit 5;
+end;
+$$;

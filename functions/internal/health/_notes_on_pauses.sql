@@ -1,0 +1,59 @@
+-- For health_notes: the timed pauses that last longer than from before to at and hold a claimable job, of the 100 that
+-- end last. Also the paused queues whose jobs no worker would take. queue_ids: null for all queues.
+create or replace function pgbaton._notes_on_pauses(at timestamptz, before timestamptz, queue_ids integer[])
+returns table (queue text, hold text, detail text)
+language plpgsql volatile
+as $$
+declare
+    v_event_floor constant bigint := pgbaton._event_floor();
+begin
+    return query
+    select (f.queue).name, case when f.tenant = '' then 'queue pause' else 'tenant pause' end, concat(
+        case when f.tenant = '' then 'The queue' else format('Tenant "%s"', f.tenant) end,
+        format(' is paused until %s, and has jobs that could run.', f.ends_at),
+        ' Job ' || pgbaton._pausing_job(f.queue, f.tenant) || ' asked for the pause.',
+        (
+            select ' After the pause, ' || k.advice from pgbaton._hold_kinds() as k
+            where k.lacks_worker and k.hold = f.worker_hold
+        ),
+        case
+            when f.tenant = '' then format(' Call pgbaton.resume_queue(%L)', (f.queue).name)
+            else format(' Call pgbaton.resume_tenant(%L, %L)', (f.queue).name, f.tenant)
+        end,
+        ' to end the pause.'
+    )
+    from (
+        select q as queue, p.tenant, p.ends_at, pgbaton._worker_hold(l.lane, at) as worker_hold
+        from (
+            select distinct n.queue_id, n.tenant, n.ends_at from pgbaton.timed_pause as n
+            cross join lateral pgbaton._paused_until(n.queue_id, n.tenant, at) as e
+            where n.ends_at > at and n.paused_at < n.ends_at and n.ends_at = e.ends_at
+                and n.ends_at - n.paused_at > at - before and (queue_ids is null or n.queue_id = any (queue_ids))
+            order by n.ends_at desc, n.queue_id, n.tenant
+            limit 100
+        ) as p
+        cross join lateral (select n from pgbaton.queue as n where n.id = p.queue_id offset 0) as u (q)
+        cross join lateral (
+            select (select n from pgbaton.lane as n where n.id = i.id) as lane
+            from unnest(pgbaton._pause_lanes(p.queue_id, p.tenant)) as i (id)
+            cross join lateral pgbaton._tenant_lane_head(i.id, v_event_floor) as h
+            where h.head is not null
+            limit 1
+        ) as l
+        limit 5
+    ) as f;
+
+    return query
+    select (q.queue).name, h.hold, format('The queue is paused. After a resume, in %s, %s', min(h.subject), k.advice)
+    from (
+        select n from pgbaton.queue as n where n.is_paused and (queue_ids is null or n.id = any (queue_ids))
+        order by n.name
+        offset 0
+    ) as q (queue)
+    cross join lateral pgbaton._backlog_holds(q.queue, at, 'infinity') as h
+    inner join pgbaton._hold_kinds() as k on k.hold = h.hold and k.lacks_worker
+    group by (q.queue).name, h.hold, k.advice
+    order by 1, 2
+    limit 5;
+end;
+$$;

@@ -1,0 +1,37 @@
+-- Long waits that fail no check of health(), because they may be intended, and further facts on its findings. hold: as
+-- in job_statuses. detail: what was seen and what to do. Notes cover, with at most five rows each:
+-- silent workers that hold jobs;
+-- jobs that have run for longer than pgbaton.longest_wait;
+-- keys whose next job has waited that long behind a backoff, a single snooze or a delay;
+-- timed pauses that are longer than that, and hold claimable jobs;
+-- lists that have been filling for that long;
+-- paused queues whose jobs no worker would take after a resume.
+-- Reads the leased jobs and, of each queue, up to 1,000 lanes and 1,000 delayed jobs in each state. A queue-restricted
+-- role gets the notes of its queues. Raises PB009.
+create or replace function pgbaton.health_notes()
+returns table (queue text, hold text, detail text)
+language plpgsql stable security definer
+set search_path = pg_catalog, pg_temp
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+    v_now constant timestamptz := pgbaton._now();
+    v_allowed constant integer[] := pgbaton._allowed_queues('monitor');
+    v_before constant timestamptz := pgbaton._long_ago(v_now);
+begin
+    if v_allowed = '{}' then
+        perform pgbaton._require_some_queue('monitor');
+    end if;
+    return query
+    select * from pgbaton._notes_on_running_jobs(v_now, v_before, v_allowed)
+    union all
+    select * from pgbaton._notes_on_keys(v_now, v_before, v_allowed)
+    union all
+    select * from pgbaton._notes_on_pauses(v_now, v_before, v_allowed)
+    union all
+    select * from pgbaton._notes_on_lists(v_now, v_before, v_allowed);
+end;
+$$;

@@ -1,0 +1,22 @@
+"""A worker's heartbeats tell the database how long its lists may fill."""
+
+from datetime import timedelta
+
+from workers import running, wait_until
+
+from pgbaton import Worker
+
+
+def test_a_list_that_is_filling_is_no_finding(dsn, client):
+    client.set_setting("longest_wait", "1 ms")
+    job_id = client.enqueue_job("mail", job_type="digest")
+    worker = Worker(dsn)
+    worker.batch_handler("mail", job_type="digest", max_size=5, max_wait=timedelta(hours=1))(
+        lambda jobs: None
+    )
+    worker.handler("mail")(lambda job: None)
+    with running(worker):
+        wait_until(lambda: [note.hold for note in client.health_notes()] == ["list"], "a note")
+        assert "max_wait of its handler ends at" in client.why_not_running(job_id)
+        statuses = {check.check_name: check.status for check in client.health()}
+    assert statuses["waiting jobs"] == "ok"
