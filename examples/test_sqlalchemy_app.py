@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from datetime import timedelta
 from typing import Any
 
@@ -15,9 +15,9 @@ from pgbaton.testing import advance_clock, assert_enqueued, run_jobs
 
 
 @pytest.fixture(scope="session")
-def app(pgbaton_database: str) -> Any:
+def app(pgbaton_url: str) -> Iterator[Any]:
     """The application, in a database that the plugin of pgbaton made."""
-    os.environ["DATABASE_URL"] = url_of(pgbaton_database)
+    os.environ["DATABASE_URL"] = pgbaton_url
     import sqlalchemy_app
 
     sqlalchemy_app.setup()
@@ -72,13 +72,3 @@ def test_with_a_real_worker(app: Any, pgbaton_dsn: str) -> None:
         [order] = session.query(app.Order).all()
         assert order.is_confirmed
         session.delete(order)
-
-
-def url_of(dsn: str) -> str:
-    from psycopg.conninfo import conninfo_to_dict
-
-    part: Callable[[str], Any] = conninfo_to_dict(dsn).get
-    return (
-        f"postgresql://{part('user')}:{part('password')}@{part('host')}:{part('port')}"
-        f"/{part('dbname')}"
-    )

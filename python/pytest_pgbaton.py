@@ -78,6 +78,15 @@ def pgbaton_database(
             admin.execute(SQL("drop database {} with (force)").format(Identifier(name)))
 
 
+@pytest.fixture(scope="session")
+def pgbaton_url(pgbaton_database: str) -> str:
+    """That database as a URL for SQLAlchemy's create_engine and create_async_engine. The clients
+    and workers of pgbaton take it too."""
+    from pgbaton._connection.dsn import sqlalchemy_url
+
+    return sqlalchemy_url(pgbaton_database)
+
+
 @pytest.fixture
 def pgbaton_dsn(pgbaton_database: str) -> Iterator[str]:
     """DSN of that database for a test that commits; without jobs, also after the test."""

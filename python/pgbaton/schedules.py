@@ -102,19 +102,23 @@ class Declaration:
     schedule: Schedule
     job: Mapping[str, Any]
 
-    async def __call__(self, client: AsyncClient) -> float:
+    def arguments(self) -> dict[str, Any]:
+        """Those of declare_schedule."""
         when = self.schedule.when
         cron = when if isinstance(when, str) else f"@every {interval(when)}".replace(".000000", "")
+        return {
+            "name": self.name,
+            "queue": self.queue,
+            "cron": cron,
+            "time_zone": self.schedule.time_zone,
+            "missed_runs": self.schedule.missed_runs,
+            "job_types": (),  # enqueue only this worker's own job
+            **self.job,
+        }
+
+    async def __call__(self, client: AsyncClient) -> float:
         try:
-            wait = await client.declare_schedule(
-                self.name,
-                self.queue,
-                cron,
-                self.schedule.time_zone,
-                missed_runs=self.schedule.missed_runs,
-                job_types=(),  # enqueue only this worker's own job
-                **self.job,
-            )
+            wait = await client.declare_schedule(**self.arguments())
         except UnknownQueue:  # the worker reports it, and waits for the queue
             return _QUEUE_POLL
         except psycopg.Error as error:

@@ -1,10 +1,10 @@
-"""Converts the connection strings of other tools to libpq's format."""
+"""Converts the connection strings of other tools to libpq's format, and back."""
 
 from __future__ import annotations
 
 import os
 import re
-from urllib.parse import quote, unquote, unquote_plus
+from urllib.parse import quote, unquote, unquote_plus, urlencode
 
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
@@ -44,6 +44,23 @@ def resolve(dsn: str) -> str:
     if problem := _problem(dsn):
         raise psycopg.ProgrammingError(f"invalid connection string: {problem}")
     return dsn
+
+
+def sqlalchemy_url(dsn: str) -> str:
+    """The URL with which SQLAlchemy reaches the same database through psycopg."""
+    parts = {name: str(value) for name, value in conninfo_to_dict(dsn).items()}
+    login = address = ""
+    if "user" in parts:
+        given = [parts.pop(name) for name in ("user", "password") if name in parts]
+        login = ":".join(quote(part, safe="") for part in given) + "@"
+    host, port = parts.get("host", ""), parts.get("port", "")
+    if re.fullmatch(r"[\w.-]+", host, re.ASCII):  # sockets, IPv6 and lists go into the query
+        address = parts.pop("host") + (f":{parts.pop('port')}" if port else "")
+    elif port.isdecimal():  # SQLAlchemy wants one for each host
+        parts["port"] = ",".join([port] * len(host.split(",")))
+    database = quote(parts.pop("dbname", ""), safe="")
+    query = f"?{urlencode(parts, quote_via=quote)}" if parts else ""
+    return f"postgresql+psycopg://{login}{address}/{database}{query}"
 
 
 def _database_url() -> str:

@@ -24,6 +24,7 @@ def run_tasks(
     advance: bool = False,
     raise_errors: bool = True,
     limit: int = 1000,
+    periodic: bool | None = None,
 ) -> Ran:
     """Runs the tasks that are due now, on the connection of the test, until none is.
 
@@ -34,6 +35,8 @@ def run_tasks(
             false.
         raise_errors (bool): raise what a task raised; default true.
         limit (int): maximum number of attempts; default 1000.
+        periodic (bool): whether periodic tasks run for the times that the clock was moved past.
+            By default they do, unless the test has enqueued tasks of its own in these queues.
 
     Returns:
         Ran: the ids of the jobs that ran, by outcome.
@@ -49,6 +52,7 @@ def run_tasks(
         advance=advance,
         raise_errors=raise_errors,
         limit=limit,
+        periodic=periodic,
     )
 
 

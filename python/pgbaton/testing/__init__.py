@@ -11,6 +11,7 @@ from types import ModuleType
 from typing import Any, overload
 
 from pgbaton._client.producers import AsyncTarget, Target
+from pgbaton._serde.arguments import argument, check_boolean
 from pgbaton.models import JobInfo
 from pgbaton.tasks import Task
 from pgbaton.testing import _database, _enqueued, _running
@@ -83,7 +84,7 @@ def assert_enqueued(
         to (Client | AsyncClient): or a connection or session: it sees what its transaction has
             enqueued so far.
         what (Task | str): a task or a queue.
-        payload (Any): for a task its arguments by name, as a dict of what it is called with;
+        payload (Any): for a task all the arguments that it is called with, as a dict by name;
             for a queue the payload. Default any.
         count (int): how many; default at least one.
         **expected: fields of JobInfo and their values, for example singleton_key, priority,
@@ -94,7 +95,7 @@ def assert_enqueued(
 
     Raises:
         AssertionError: no job matches, or the count differs.
-        TypeError: JobInfo has no such field.
+        TypeError: JobInfo has no such field, or the task cannot be called with these arguments.
     """
     return answer(to, _enqueued.fitting(target_of(to), what, payload, count, expected))
 
@@ -107,6 +108,7 @@ def run_jobs(
     raise_errors: bool = True,
     limit: int = 1000,
     state: Any = None,
+    periodic: bool | None = None,
 ) -> Awaitable[Ran]: ...
 
 
@@ -118,6 +120,7 @@ def run_jobs(
     raise_errors: bool = True,
     limit: int = 1000,
     state: Any = None,
+    periodic: bool | None = None,
 ) -> Ran: ...
 
 
@@ -128,6 +131,7 @@ def run_jobs(
     raise_errors: bool = True,
     limit: int = 1000,
     state: Any = None,
+    periodic: bool | None = None,
 ) -> Any:
     """Runs due jobs one after the other in this process, until none is due.
 
@@ -147,6 +151,8 @@ def run_jobs(
             is a Retry; default true.
         limit (int): maximum number of attempts; default 1000.
         state (Any): what handlers find in `job.state`; default None.
+        periodic (bool): whether periodic tasks run for the times that the clock was moved past.
+            By default they do, unless the test has enqueued jobs of its own for these handlers.
 
     Returns:
         Ran: the ids of the jobs that ran, by outcome.
@@ -154,9 +160,12 @@ def run_jobs(
     Raises:
         AssertionError: the limit was reached: does a job enqueue itself?
     """
+    if periodic is not None:
+        with argument("periodic"):
+            check_boolean(periodic)
     worker = _running.worker_of(what)
     running = _running.Running(target_of(to), worker, raise_errors, state)
-    return answer(to, running.run(advance, limit))
+    return answer(to, running.run(advance, limit, periodic))
 
 
 @overload
@@ -168,7 +177,7 @@ def advance_clock(to: Target, by: timedelta) -> None: ...
 
 
 def advance_clock(to: Any, by: timedelta) -> Any:
-    """Moves the clock of pgbaton, so that later jobs, retries and leases are due.
+    """Moves the clock of pgbaton, so that later jobs, retries, leases and schedules are due.
 
     The clock keeps running from there, until the transaction is rolled back or `clean` resets it.
     Clocks of Python and now() of PostgreSQL stay as they are.

@@ -108,10 +108,12 @@ async def advance_to_next_job(target: Target, queues: list[str], since: str) -> 
     return bool(waits)
 
 
+async def is_clock_moved(target: Target) -> bool:
+    return any(is_moved for (is_moved,) in await target.rows(IS_MOVED))
+
+
 async def run_schedules(target: Target) -> None:
-    """Only after the clock was moved, so that no test depends on the time of day."""
-    if any(is_moved for (is_moved,) in await target.rows(IS_MOVED)):
-        await target.rows("select from pgbaton._run_schedules(pgbaton._now())")
+    await target.rows("select from pgbaton._run_schedules(pgbaton._now())")
 
 
 async def clean(target: Target) -> None:

@@ -49,7 +49,13 @@ def expectation(what: What, payload: Any, fields: Mapping[str, Any]) -> dict[str
     if payload is ...:
         return dict(fields)
     if isinstance(what, Task):
-        payload = what.job(**payload)["payload"]
+        try:
+            payload = what.job(**payload)["payload"]
+        except TypeError as error:
+            raise TypeError(
+                f"assert_enqueued needs a dict of all the arguments of {what.name}: {error}."
+                " To check only some, leave it out and look at the payloads of the returned jobs"
+            ) from error
     return {"payload": json.loads(json.dumps(payload)), **fields}
 
 

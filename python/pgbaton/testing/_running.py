@@ -30,7 +30,8 @@ from pgbaton._runtime.reporting.reporter import REFUSALS
 from pgbaton._runtime.reporting.translation import count_of, failure_instead, report_of
 from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
 from pgbaton.models import Exchange, JobState, ReportedJob
-from pgbaton.testing import _database
+from pgbaton.schedules import Declaration
+from pgbaton.testing import _database, _periodic
 from pgbaton.testing._target import Target
 from pgbaton.worker import Worker
 
@@ -86,12 +87,11 @@ class Running:
         self._state = state
         self._ran = Ran()
 
-    async def run(self, advance: bool, limit: int) -> Ran:
+    async def run(self, advance: bool, limit: int, periodic: bool | None) -> Ran:
         queues = self._handlers.queues
         if not queues:
             raise ValueError("the worker has no handler")
-        if self._settings.maintenance:
-            await _database.run_schedules(self._target)
+        await self._run_schedules(periodic)
         while True:
             since = await _database.read_clock(self._target) if advance else None
             runs = await self._claim(self._handlers.subscriptions(queues), 1)
@@ -105,6 +105,18 @@ class Running:
                 await self._run_all(runs + await self._fill_batch(runs[0], limit - len(self._ran)))
             elif not (since and await _database.advance_to_next_job(self._target, queues, since)):
                 return self._ran
+
+    async def _run_schedules(self, periodic: bool | None) -> None:
+        """Only after the clock was moved, so that no test depends on the time of day."""
+        if not await _database.is_clock_moved(self._target):
+            return
+        if self._settings.maintenance:
+            await _database.run_schedules(self._target)
+        declarations = [timer for timer in self._hooks.timers if isinstance(timer, Declaration)]
+        if declarations and periodic is None:
+            periodic = await _periodic.are_expected(self._target, declarations, self._handlers)
+        if declarations and periodic:
+            await _periodic.enqueue_due(self._target, declarations)
 
     async def _claim(self, subscriptions: list[Subscription], size: int) -> list[Run]:
         for _ in range(MAX_EMPTY_CLAIMS):

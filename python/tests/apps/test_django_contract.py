@@ -207,6 +207,21 @@ def test_a_timeout_fails_the_task(periodic, signals):
     assert "ran longer" in signals[-1][1]["errors"][0][1]
 
 
+def test_a_test_can_run_a_periodic_task(periodic, shop):
+    from django.db import transaction
+
+    from pgbaton.django import client
+    from pgbaton.django.testing import run_tasks
+    from pgbaton.testing import advance_clock
+
+    with transaction.atomic():
+        advance_clock(client(), timedelta(days=366))
+        assert not run_tasks(periodic=False)
+        [job] = run_tasks().completed
+        assert periodic.report.get_result(str(job)).return_value == "eu 01-01 00:00"
+        transaction.set_rollback(True)
+
+
 def test_a_periodic_task(periodic, shop):
     burst()
     age_schedules(shop, "3 years")

@@ -316,7 +316,8 @@ def test_the_pages_show_the_examples(page: str) -> None:
     text = (ROOT / "docs" / page).read_text()
     shown = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
     if page == "testing.md":
-        del shown[0]  # a file of its own, which pages/test_guide_programs.py runs
+        # Files of their own, which pages/test_guide_programs.py runs.
+        shown = [part for part in shown if not part.startswith(("import ", "from "))]
     if page == "django.md":
         shown = [part for part in shown if "RunPython" not in part]  # test_django_app.py runs it
     assert shown

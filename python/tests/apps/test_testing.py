@@ -16,7 +16,7 @@ import asyncpg
 import psycopg
 import pytest
 from dsns import url
-from psycopg.conninfo import make_conninfo
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
@@ -27,11 +27,13 @@ from pgbaton import (
     Fail,
     Retry,
     RunningJob,
+    Schedule,
     Snooze,
     Worker,
     current_job,
     task,
 )
+from pgbaton._connection.dsn import resolve, sqlalchemy_url
 from pgbaton.testing import _database, advance_clock, assert_enqueued, clean, enqueued, run_jobs
 
 DAY = timedelta(days=1)
@@ -463,6 +465,101 @@ def test_schedules_follow_the_moved_clock(test_dsn):
             clean(client)
 
 
+def worker_with_a_nightly_task(to=None, **options):
+    """With `to`, each run enqueues a job."""
+
+    @task("q", schedule=Schedule("0 3 * * *", arguments={"shop": "eu"}, **options))
+    def nightly(shop: str) -> None:
+        done.append(shop)
+        if to is not None:
+            send.enqueue(to, 1)
+
+    worker = Worker(maintenance=False)
+    worker.add(nightly, send, flaky)
+    return worker, nightly
+
+
+@each_way
+def test_periodic_tasks_follow_the_moved_clock(way, test_dsn):
+    with way(test_dsn) as to:
+        worker, _ = worker_with_a_nightly_task(to)
+        assert not run_jobs(to, worker, advance=True, periodic=True)
+        for _ in range(2):
+            for _ in range(2):
+                advance_clock(to, DAY)
+                assert not run_jobs(to, worker, periodic=False)
+                assert len(run_jobs(to, worker, advance=True).completed) == 2
+                assert not run_jobs(to, worker)
+            clean(to)
+    assert done == ["eu", ("send", 1, 1)] * 4
+    with psycopg.connect(test_dsn) as connection:
+        client = Client(connection=connection)
+        for schedule in client.list_schedules():
+            client.drop_schedule(schedule.name)
+
+
+@pytest.mark.parametrize("way", [with_asyncpg, with_async_session, with_async_connection])
+def test_periodic_tasks_run_in_async_tests(way, test_dsn):
+    async def work(to):
+        await advance_clock(to, DAY)
+        await run_jobs(to, worker_with_a_nightly_task()[1])
+
+    asyncio.run(way(test_dsn, work))
+    assert done == ["eu"]
+
+
+@pytest.mark.parametrize(("missed_runs", "runs"), [("coalesce", 1), ("skip", 1), ("all", 3)])
+def test_a_jump_over_several_times_of_a_periodic_task(test_dsn, missed_runs, runs):
+    with own_transaction(test_dsn) as to:
+        advance_clock(to, 3 * DAY)
+        assert len(run_jobs(to, worker_with_a_nightly_task(missed_runs=missed_runs)[0])) == runs
+
+
+def test_a_test_with_jobs_of_its_own_gets_periodic_runs_only_on_request(test_dsn):
+    worker, nightly = worker_with_a_nightly_task()
+    with own_transaction(test_dsn) as to:
+        job = send.using(delay=2 * DAY).enqueue(to, 1)
+        advance_clock(to, DAY)
+        assert run_jobs(to, worker, advance=True).completed == [job]
+        assert not run_jobs(to, worker)
+        assert Client(connection=to).list_schedules() == []
+        assert len(run_jobs(to, nightly)) == 1  # the job is not one of this task
+    with own_transaction(test_dsn) as to:
+        job = nightly.using(delay=DAY).enqueue(to, "us")
+        advance_clock(to, DAY)
+        assert run_jobs(to, nightly).completed == [job]
+        assert len(run_jobs(to, nightly, periodic=True)) == 1
+        with pytest.raises(TypeError, match="periodic"):
+            run_jobs(to, nightly, periodic="no")
+
+
+def test_assert_enqueued_says_that_it_needs_all_arguments(test_dsn):
+    with (
+        own_transaction(test_dsn) as to,
+        pytest.raises(TypeError, match=r"all the arguments of send: missing .*order_id"),
+    ):
+        assert_enqueued(to, send, {"note": "a"})
+
+
+@pytest.mark.parametrize(
+    "parts",
+    [
+        {"host": "db.example", "port": "5433", "user": "a@b:c", "password": "p@/:?#%41 +'\\é&="},
+        {"host": "/run/a b+c", "port": "5433", "user": "ann", "password": "123"},
+        {"host": "::1", "password": "a&b +", "options": "-c search_path=a,b"},
+        {"host": "a,b", "port": "1,2", "sslmode": "require"},
+        {"service": "shop"},
+    ],
+)
+def test_sqlalchemy_and_pgbaton_read_the_url_as_libpq_reads_the_dsn(parts):
+    parts = {**parts, "dbname": "test"}
+    address = sqlalchemy_url(make_conninfo(**parts))
+    engine = create_engine(address)
+    _, given = engine.dialect.create_connect_args(engine.url)
+    assert {name: str(value) for name, value in given.items() if name != "context"} == parts
+    assert conninfo_to_dict(resolve(address)) == parts
+
+
 @pytest.mark.slow
 def test_advance_waits_for_rates_but_not_for_blocked_jobs(test_dsn):
     with own_transaction(test_dsn) as connection:
@@ -524,6 +621,15 @@ async def test_asyncio(pgbaton_dsn):
     async with AsyncClient(pgbaton_dsn) as client:
         await send.enqueue(client, "ada")
         assert len((await run_jobs(client, send)).completed) == 1
+
+@pytest.mark.asyncio
+async def test_engines(pgbaton_url):
+    from sqlalchemy import NullPool, create_engine
+    from sqlalchemy.ext.asyncio import create_async_engine
+    with create_engine(pgbaton_url, poolclass=NullPool).connect() as connection:
+        send.enqueue(connection, "ada")
+    async with create_async_engine(pgbaton_url, poolclass=NullPool).connect() as connection:
+        await send.enqueue(connection, "ada")
 """
 
 
@@ -547,7 +653,7 @@ def test_the_pytest_plugin_provides_its_fixtures(
         text=True,
         timeout=250,
     )
-    assert "5 passed" in done.stdout, done.stdout + done.stderr
+    assert "6 passed" in done.stdout, done.stdout + done.stderr
 
 
 def is_installed() -> bool:

@@ -2,10 +2,12 @@
 
 import json
 import re
+import shutil
 import subprocess
 import sys
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 
 import pytest
 
@@ -70,12 +72,19 @@ def test_the_examples_of_the_python_reference_have_their_outcomes(dsn):
     assert names["worker"].run(burst=True) == Counts(completed=3, failed=1, retried=1, given_back=1)
 
 
-def test_the_first_test_of_the_testing_guide_passes(dsn, tmp_path):
-    (code, _), *_ = examples("testing.md")
-    (tmp_path / "test_mail.py").write_text(code)
+def test_the_tests_of_the_testing_guide_pass(dsn, tmp_path):
+    mail, conftest, order, retry, periodic, *_ = (code for code, _ in examples("testing.md"))
+    imports = (
+        "from datetime import timedelta\nfrom typing import Any\n"
+        "from sqlalchemy.orm import Session\nfrom pgbaton.testing import *\n"
+    )
+    (tmp_path / "test_mail.py").write_text(mail + periodic)
+    (tmp_path / "conftest.py").write_text(conftest)
+    (tmp_path / "test_orders.py").write_text(imports + order + retry)
+    shutil.copy(Path(__file__).parents[3] / "examples/sqlalchemy_app.py", tmp_path)
     command = [sys.executable, "-m", "pytest", "-p", "no:schemathesis", "--pgbaton-dsn", dsn]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
-    assert "1 passed" in done.stdout, done.stdout + done.stderr
+    assert "4 passed" in done.stdout, done.stdout + done.stderr
 
 
 def test_webhooks_are_retried_in_order_and_a_refusal_blocks_one_subscriber(dsn):
