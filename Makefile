@@ -31,7 +31,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: help help-all build install lint fmt sync test test-integration test-behaviour tier-sql tier-python \
 	test-sql test-majors test-python test-slow test-spark \
 	test-spark-oldest test-spark-versions \
-	coverage check check-rest check-tests \
+	coverage check check-rest check-tests check-spark check-demo check-behaviour check-integration \
 	demo demo-smoke example-webhooks db bench bench-peers bench-workers bench-spark dist dist-release docs freeze tools profiler clean
 
 # In a target's line, two hashes start a description for `help`, and three one for `help-all`.
@@ -135,10 +135,21 @@ check: ## everything CI runs; a test that cannot run here fails
 check-rest: ### what CI runs after `make test`: lint, the other tests (Spark's sampled) and a short demo
 	@$(MAKE) --no-print-directory --keep-going lint check-tests
 
-# The two tiers run every current test, so the last release adds only those that differ, or a sample of them.
 check-tests:
-	@$(MAKE) --no-print-directory --keep-going test-spark test-spark-oldest demo-smoke \
-		test-behaviour BEHAVIOUR_FLAGS=--skip-unchanged test-integration SPARK_TESTS="spark and not proof" TEST_FLAGS=--no-skips
+	@$(MAKE) --no-print-directory --keep-going check-spark check-demo check-behaviour check-integration
+
+# The stages of .ci/run.
+check-spark:
+	@$(MAKE) --no-print-directory --keep-going test-spark test-spark-oldest SPARK_TESTS="spark and not proof" TEST_FLAGS=--no-skips
+
+check-demo: demo-smoke
+
+# The two tiers run every current test, so the last release adds only those that differ, or a sample of them.
+check-behaviour:
+	@$(MAKE) --no-print-directory test-behaviour BEHAVIOUR_FLAGS=--skip-unchanged TEST_FLAGS=--no-skips
+
+check-integration:
+	@$(MAKE) --no-print-directory test-integration TEST_FLAGS=--no-skips
 
 demo: $(VENV)/.demo ## push 336,776 flights through Spark and the queue, in order per aircraft
 	@$(call timed,demo,$(VENV)/bin/pgbaton demo --out build/demo)

@@ -21,7 +21,7 @@ HISTORIES := faults history properties
 WORKERS := worker_matrix
 
 proof: ### run all parts below and sum them up (takes hours)
-	@rm -rf build/junit build/junit-*.xml build/behaviour
+	@rm -rf build/junit build/junit-*.xml build/behaviour build/stages.txt
 	@$(call timed,proof,$(MAKE) --no-print-directory --keep-going $(PROOF_PARTS) proof-summary)
 
 proof-sql: profiler ### every pgTAP file, unsampled, on each installed PostgreSQL
