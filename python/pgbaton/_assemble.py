@@ -41,6 +41,7 @@ _CONTROL = "sql/pgbaton.control"
 _VERSIONS = "migrations/versions.txt"
 _STAMP = "comment on schema pgbaton is 'pgbaton @version@ build @build@';\n"
 _VERSION = re.compile(r"^default_version = '([^']+)'", re.MULTILINE)
+_VERSION_FORM = re.compile(r"[0-9]+\.[0-9]+\.[0-9]+(\.dev[0-9]+)?")
 _CREATE = re.compile(r"^create or replace function pgbaton\.(\w+)", re.MULTILINE)
 _CALL = re.compile(r"\bpgbaton\.(\w+)\s*\(")
 _OR_REPLACE = re.compile(r"^create or replace ", re.MULTILINE)
@@ -100,6 +101,11 @@ def version(root: Path) -> str:
     found = _VERSION.search((root / _CONTROL).read_text("utf-8"))
     if not found:
         raise SourceError(f"{root / _CONTROL} has no default_version")
+    if not _VERSION_FORM.fullmatch(found[1]):
+        raise SourceError(
+            f"{root / _CONTROL} has the version {found[1]!r}, which installed packages cannot"
+            " parse: use the form 1.2.3 or 1.2.3.dev4"
+        )
     return found[1]
 
 

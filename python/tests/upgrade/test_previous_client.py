@@ -58,6 +58,16 @@ def test_a_program_of_an_earlier_version_works(release, scenario, tmp_path, dsn,
     assert_sound(conn)
 
 
+@pytest.mark.parametrize("release", [r for r in frozen.RELEASES if r != "0.1.0"])
+def test_an_installed_package_works_with_a_far_later_database(release, tmp_path, dsn, conn):
+    conn.execute(
+        "create or replace function pgbaton.version() returns text language sql security definer"
+        " as $$ select '27.0.13.dev104' $$"
+    )
+    done = run_program(frozen.unpack(release, tmp_path), "tasks", dsn)
+    assert done.returncode == 0, done.stderr
+
+
 @pytest.mark.parametrize("version", ["0.1.0", frozen.MAIN_AFTER_RELEASE])
 def test_a_program_of_0_1_needs_only_the_new_package(version, tmp_path, dsn, conn):
     """The client of 0.1.0 accepts databases up to one minor version above its own number."""

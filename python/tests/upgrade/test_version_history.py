@@ -58,6 +58,20 @@ def test_bump_records_changes_but_not_an_edited_migration(tmp_path):
         migrations(tree)
 
 
+@pytest.mark.parametrize("version", ["1.0.0rc1", "1.0", "1.0.0.post1", "1.0.0-dev1", "1.0.0.dev"])
+def test_the_release_steps_refuse_a_version_that_packages_cannot_parse(version, tmp_path):
+    for script in ("migrations/bump.py", "migrations/freeze.py", "python/pgbaton/_assemble.py"):
+        (tmp_path / script).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(frozen.CHECKOUT / script, tmp_path / script)
+    (tmp_path / "sql").mkdir()
+    (tmp_path / "sql/pgbaton.control").write_text(f"default_version = '{version}'\n")
+    for step in ("bump.py", "freeze.py"):
+        command = [sys.executable, "-I", "-S", tmp_path / "migrations" / step]
+        done = subprocess.run(command, capture_output=True, text=True)
+        assert done.returncode == 1
+        assert "use the form 1.2.3 or 1.2.3.dev4" in done.stderr
+
+
 @pytest.mark.parametrize("version", [frozen.FORMAT_1, frozen.MAIN_AFTER_RELEASE, *frozen.RELEASES])
 def test_the_archives_hold_the_builds_that_main_had(version, scripts_from):
     scripts, _ = scripts_from(version)
