@@ -5,12 +5,14 @@ from __future__ import annotations
 import random
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
 import psycopg
 
 Connection = psycopg.Connection[Any]
 QUEUE = "bench"
+OTHER = " (other)"  # ends the name of a cell that runs another checkout
 
 
 class Backlog(NamedTuple):
@@ -21,6 +23,7 @@ class Backlog(NamedTuple):
     singly: bool = False  # enqueued job by job; only pgbaton stores those differently
     zipf: float = 0  # the exponent, if the keys are drawn from a Zipf distribution
     rate: int = 0  # jobs a second, if all but the first arrive while the worker runs
+    production: bool = False  # spread over the queues, tasks and tenants of production.py
 
     def keys_of_jobs(self) -> list[str | None]:
         if self.zipf:
@@ -40,6 +43,12 @@ class Cell(NamedTuple):
     handler_ms: int = 0
     handler: Literal["async", "thread", "task"] = "async"
     seconds: float = 2.5
+    checkout: Path | None = None  # whose package and SQL run, if not ours
+
+    @property
+    def other_name(self) -> str:
+        """The name of the same cell in another checkout."""
+        return self.name + OTHER
 
 
 class Trial(NamedTuple):

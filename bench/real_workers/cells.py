@@ -17,12 +17,14 @@ KEYED = Backlog(20_000, keys=2000)
 ONE_KEY = Backlog(20_000, keys=1)
 ZIPF = Backlog(10_000, keys=2000, zipf=1.1)
 STEADY = Backlog(750, keys=1, rate=300)
+PRODUCTION = Backlog(10_000, production=True)
 
 SHORT = 1.5  # seconds for the cells that are slow and steady, or only for reference
 LONG = 6  # DBOS claims a job of every key at once, and needs seconds for each such round
 # The biggest Zipf key sets the time only at the end, so a worker that is stopped sooner may gain.
 DRAIN = 10
 ARRIVAL = 3.5
+SETTLED = 10  # so that planning on the new connections is a small part of the server's CPU
 
 PGBATON_TUNED = {"batch_size": 250, "claim_ahead": 500}
 KEY_BATCHES = {"key_batch_size": 100}
@@ -38,6 +40,7 @@ GRAPHILE_TUNED = {
 }
 DBOS_TUNED = {"polling_interval_sec": 0.1}
 
+PLAIN_CELL = Cell("plain/pgbaton", "pgbaton", PLAIN)
 BASELINE = Cell("plain/pgqueuer", "pgqueuer", PLAIN)
 SLOW_BASELINE = Cell("100ms/pgqueuer", "pgqueuer", PLAIN, handler_ms=100)
 
@@ -57,7 +60,7 @@ def ordered_workers(table: str, backlog: Backlog, seconds: float) -> list[Cell]:
 
 TABLES = {
     "No keys, a handler that does nothing": [
-        Cell("plain/pgbaton", "pgbaton", PLAIN),
+        PLAIN_CELL,
         Cell("plain/pgbaton-singly", "pgbaton", PLAIN._replace(singly=True)),
         Cell("plain/pgbaton-thread", "pgbaton", PLAIN, handler="thread", seconds=SHORT),
         Cell("plain/pgbaton-task", "pgbaton", PLAIN, handler="task", seconds=SHORT),
@@ -92,6 +95,9 @@ TABLES = {
         Cell("100ms/pgbaton", "pgbaton", PLAIN, handler_ms=100, seconds=SHORT),
         Cell("100ms/pgbaton-tuned", "pgbaton", PLAIN, {"capacity": 1000}, handler_ms=100),
         SLOW_BASELINE,
+    ],
+    "Roles, 20 queues with 5 tasks each, tenants with a limit, a handler that waits": [
+        Cell("production/pgbaton", "pgbaton", PRODUCTION, handler_ms=20, seconds=SETTLED),
     ],
 }
 CELLS = [cell for cells in TABLES.values() for cell in cells]

@@ -18,9 +18,10 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Literal
 
 from bench.real_workers import system
 from bench.real_workers.arrivals import arrivals
@@ -34,52 +35,53 @@ from pgbaton import embedded
 DATABASE = "trial"
 TIMEOUT_SECONDS = 90  # for a worker to start and to stop
 
-Templates = dict[tuple[str, Backlog], str]
+Templates = dict[tuple[str, Backlog, Path | None], str]
 
 
 def make_templates(bench: Bench, cells: Sequence[Cell]) -> Templates:
-    """Fills one database for each queue and backlog, and returns their names."""
-    backlogs = dict.fromkeys((cell.system, cell.backlog) for cell in cells)
-    templates = {backlog: f"template_{n}" for n, backlog in enumerate(backlogs)}
-    systems = {name: system(name) for name, _ in backlogs}
+    """Fills one database for each queue, backlog and checkout, and returns their names."""
+    distinct = {(cell.system, cell.backlog, cell.checkout): cell for cell in cells}
+    templates = {key: f"template_{n}" for n, key in enumerate(distinct)}
 
-    def fill(name: str, backlog: Backlog) -> None:
-        database = templates[name, backlog]
+    def fill(cell: Cell) -> None:
+        database, backlog = templates[cell.system, cell.backlog, cell.checkout], cell.backlog
         with bench.connect("postgres") as conn:
             conn.execute(f"create database {database}")
-        at_start = backlog._replace(jobs=1) if backlog.rate else backlog
-        systems[name].fill(bench.server.dsn(dbname=database), at_start)
+        at_start = cell._replace(backlog=backlog._replace(jobs=1)) if backlog.rate else cell
+        run_step("fill", Trial(at_start, bench.server.dsn(dbname=database)), timeout=None)
         if not backlog.rate:  # statistics of empty tables would mislead the planner
             with bench.connect(database) as conn:
                 conn.execute("vacuum analyze")
 
     with ThreadPoolExecutor(3) as pool:
-        slowest_first = sorted(backlogs, key=lambda pair: not pair[1].singly)
-        list(pool.map(lambda pair: fill(*pair), slowest_first))
+        slowest_first = sorted(distinct.values(), key=lambda cell: not cell.backlog.singly)
+        list(pool.map(fill, slowest_first))
     with bench.connect("postgres") as conn:
         conn.execute("checkpoint")
     return templates
 
 
-def run_worker(trial: Trial) -> Calls:
+def run_step(step: Literal["fill", "work"], trial: Trial, timeout: float | None) -> bytes:
     """Runs it in a process group of its own, so that a timeout also ends a child in Node."""
+    environment = dict(os.environ)
+    if trial.cell.checkout:
+        environment["PYTHONPATH"] = str(trial.cell.checkout / "python")
     with subprocess.Popen(
-        [sys.executable, "-m", "bench.real_workers"],
+        [sys.executable, "-m", "bench.real_workers", step],
         cwd=Path(__file__).parents[2],
+        env=environment,
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         process_group=0,
     ) as process:
         try:
-            output, _ = process.communicate(
-                pickle.dumps(trial), timeout=trial.cell.seconds + TIMEOUT_SECONDS
-            )
+            output, _ = process.communicate(pickle.dumps(trial), timeout=timeout)
         finally:
             if process.poll() is None:
                 os.killpg(process.pid, signal.SIGKILL)
     if process.returncode:
-        raise subprocess.CalledProcessError(process.returncode, "the worker")
-    return Calls(**json.loads(output))
+        raise subprocess.CalledProcessError(process.returncode, step)
+    return output
 
 
 def measure(bench: Bench, cell: Cell, template: str) -> Figures:
@@ -92,7 +94,7 @@ def measure(bench: Bench, cell: Cell, template: str) -> Figures:
     ticks = bench.cpu_ticks()
     trial = Trial(cell, bench.server.dsn(dbname=DATABASE))
     with arrivals(system(cell.system), trial) as sent_at:
-        calls = run_worker(trial)
+        calls = Calls(**json.loads(run_step("work", trial, cell.seconds + TIMEOUT_SECONDS)))
     bench.wait_for_backends(DATABASE)
     server_seconds = (bench.cpu_ticks() - ticks) / os.sysconf("SC_CLK_TCK")
     with bench.connect(DATABASE) as conn:
@@ -122,8 +124,9 @@ def measure_all(bench: Bench, cells: Sequence[Cell]) -> tuple[dict[str, list[Fig
     failures = []
     for _ in range(bench.runs):
         for cell in [cell for cell in cells if cell.name in results]:
+            template = templates[cell.system, cell.backlog, cell.checkout]
             try:
-                figures = measure(bench, cell, templates[cell.system, cell.backlog])
+                figures = measure(bench, cell, template)
             except (WrongResult, subprocess.SubprocessError) as error:
                 del results[cell.name]
                 failures.append(f"FAILED {cell.name}: {error}")
@@ -139,6 +142,14 @@ def scaled(cell: Cell, scale: float) -> Cell:
     return cell._replace(backlog=cell.backlog._replace(jobs=jobs), seconds=cell.seconds * scale)
 
 
+def with_checkout(cells: Sequence[Cell], checkout: Path) -> Iterator[Cell]:
+    """The cells, each of pgbaton's followed by its twin in another checkout."""
+    for cell in cells:
+        yield cell
+        if cell.system == "pgbaton":
+            yield cell._replace(name=cell.other_name, checkout=checkout)
+
+
 def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(
         description=__doc__, epilog=f"Cells: {', '.join(cell.name for cell in CELLS)}."
@@ -147,12 +158,19 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--runs", type=int, default=3, help="runs of each (default: 3)")
     parser.add_argument("--scale", type=float, default=1.0, help="factor for jobs and seconds")
     parser.add_argument("--bindir", type=Path, help="server programs (default: the newest)")
+    parser.add_argument(
+        "--against", type=Path, metavar="CHECKOUT", help="also run its package and SQL, in turns"
+    )
     options = parser.parse_args(arguments)
     if options.runs < 1 or options.scale <= 0:
         parser.error("--runs and --scale must be positive")
     cells = [scaled(cell, options.scale) for cell in CELLS if re.search(options.cells, cell.name)]
     if not cells:
         parser.error(f"no cell matches {options.cells!r}; --help lists them")
+    if options.against:
+        if not (options.against / "python" / "pgbaton" / "__init__.py").is_file():
+            parser.error(f"{options.against} is not a checkout of pgbaton")
+        cells = list(with_checkout(cells, options.against.resolve()))
     versions = [system(name).version() for name in dict.fromkeys(cell.system for cell in cells)]
 
     bindir = embedded.use_bindir(options.bindir) if options.bindir else embedded.default_bindir()

@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from pgbaton import Worker
 
-from .base import Cell
-from .cells import BASELINE, SLOW_BASELINE, TABLES
+from .base import OTHER, Cell
+from .cells import BASELINE, PLAIN_CELL, SLOW_BASELINE, TABLES
 
 HEADER = [
     "| Cell | Settings | Jobs/s | Range | Ratio | Worker CPU µs/job | Server CPU µs/job |",
@@ -37,7 +37,8 @@ def markdown(results: Results) -> str:
     """A table for each group of cells, with the medians of those that have results."""
     lines = []
     for title, cells in TABLES.items():
-        if rows := [row(cell, results) for cell in cells if results.get(cell.name)]:
+        twins = [twin for cell in cells for twin in (cell, cell._replace(name=cell.other_name))]
+        if rows := [row(cell, results) for cell in twins if results.get(cell.name)]:
             lines += [f"### {title}", "", *HEADER, *rows, ""]
     return "\n".join(lines)
 
@@ -80,6 +81,20 @@ def remarks(cell: Cell, results: Results) -> list[str]:
         found = ratios(cell, results)
     if (backlog.rate or backlog.zipf) and median.share < 1:
         found.append(f"stopped after {median.share:.0%} of the jobs")
+    return found + comparisons(cell, results)
+
+
+def comparisons(cell: Cell, results: Results) -> list[str]:
+    """Against the same cell in the other checkout, and production against the plain cell."""
+    median, found = medians(results[cell.name]), []
+    if results.get(cell.other_name):
+        other = medians(results[cell.other_name])
+        found.append(f"{median.rate / other.rate:.2f} of the other's rate")
+        found.append(f"{median.server_cpu_us / other.server_cpu_us:.2f} of its server CPU")
+    plain = results.get(PLAIN_CELL.other_name if cell.name.endswith(OTHER) else PLAIN_CELL.name)
+    if cell.backlog.production and plain:
+        cpu_us = medians(plain).server_cpu_us
+        found.append(f"{median.server_cpu_us / cpu_us:.1f} times the plain cell's {cpu_us:,.0f} µs")
     return found
 
 

@@ -10,6 +10,7 @@ import psycopg
 from pgbaton import Client, RunningJob, Worker, task
 from pgbaton.install import install
 
+from . import production
 from .base import QUEUE, Backlog, Calls, Connection, System, Trial, numbers
 from .meter import Meter
 
@@ -23,6 +24,9 @@ class Pgbaton(System):
 
     def fill(self, dsn: str, backlog: Backlog) -> None:
         install(dsn)
+        if backlog.production:
+            production.fill(dsn, backlog.jobs)
+            return
         with Client(dsn) as client:
             if backlog.keys:
                 client.create_fifo_queue(QUEUE)
@@ -42,7 +46,9 @@ class Pgbaton(System):
         )
 
     def work(self, trial: Trial) -> Calls:
-        worker = Worker(trial.dsn, **trial.cell.options)
+        is_production = trial.cell.backlog.production
+        dsn = production.worker_dsn(trial.dsn) if is_production else trial.dsn
+        worker = Worker(dsn, **trial.cell.options)
         meter = Meter(trial.cell, worker.stop)
 
         async def in_loop(job: RunningJob) -> None:
@@ -51,11 +57,17 @@ class Pgbaton(System):
         def in_thread(job: RunningJob) -> None:
             meter.handle(job.payload["i"])
 
-        async def as_task(i: int) -> None:
-            await meter.handle_async(i)
+        def add_task(queue: str, job_type: str) -> None:
+            async def as_task(i: int) -> None:
+                await meter.handle_async(i)
 
-        if trial.cell.handler == "task":
-            worker.add(task(QUEUE, JOB_TYPE)(as_task))
+            worker.add(task(queue, job_type)(as_task))
+
+        if is_production:
+            for queue, job_type in production.TASKS:
+                add_task(queue, job_type)
+        elif trial.cell.handler == "task":
+            add_task(QUEUE, JOB_TYPE)
         else:
             worker.handler(QUEUE)(in_thread if trial.cell.handler == "thread" else in_loop)
         worker.run()

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import shutil
 import time
+from pathlib import Path
 
 import pytest
 
@@ -11,6 +13,7 @@ from bench.real_workers.base import Backlog, Calls, Cell
 from bench.real_workers.meter import Meter, WrongResult, verify
 from bench.real_workers.report import Figures, markdown
 from bench.sql import keyed_cost
+from pgbaton._assemble import source_root
 
 pytestmark = pytest.mark.slow
 
@@ -87,6 +90,35 @@ def test_our_cells_run_and_pass_their_checks(capsys: pytest.CaptureFixture[str])
     assert compare.main(["--cells", cells, "--runs", "1", "--scale", "0.01"]) == 0
     output = capsys.readouterr().out
     assert [name for name in names if f"| {name} |" not in output] == []
+
+
+def test_production_is_compared_with_the_plain_cell_of_its_own_checkout() -> None:
+    cpu_us = {"plain/pgbaton": 50, "production/pgbaton": 1000}
+    cpu_us |= {"plain/pgbaton (other)": 40, "production/pgbaton (other)": 2000}
+    text = markdown({name: [Figures(400, 1, cpu)] for name, cpu in cpu_us.items()})
+    assert "1.00 of the other's rate, 0.50 of its server CPU, 20.0 times the plain cell's" in text
+    assert "| 0.80 of capacity ÷ 20 ms, 50.0 times the plain cell's 40 µs | 1 | 2,000 |" in text
+
+
+def test_the_other_checkout_runs_its_own_package(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    arguments = ["--cells", "^production/", "--runs", "1", "--scale", "0.02"]
+    arguments += ["--against", str(tmp_path)]
+    with pytest.raises(SystemExit):
+        compare.main(arguments)
+    assert "is not a checkout of pgbaton" in capsys.readouterr().err
+
+    root = source_root()
+    for folder in ("functions", "migrations", "sql"):
+        (tmp_path / folder).symlink_to(root / folder)
+    package = shutil.copytree(root / "python" / "pgbaton", tmp_path / "python" / "pgbaton")
+    with (package / "worker.py").open("a") as module:
+        module.write("\nWorker.run = lambda self: None\n")
+    assert compare.main(arguments) == 1
+    output = capsys.readouterr().out
+    assert "| production/pgbaton |" in output
+    assert "FAILED production/pgbaton (other)" in output
 
 
 def test_the_cost_of_keys_is_compared_with_no_key(capsys: pytest.CaptureFixture[str]) -> None:
