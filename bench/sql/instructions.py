@@ -1,7 +1,8 @@
 """Counts the server's instructions for each hot call, and prints a Markdown table.
 
 Counts do not depend on the load of the machine. A single-user server runs under callgrind, with a
-stopped clock so that maintenance runs only in the row that names it. Needs valgrind.
+stopped clock so that maintenance runs only in the rows that name it or a handler.
+Needs valgrind.
 """
 
 from __future__ import annotations
@@ -21,17 +22,33 @@ from pgbaton.embedded import default_bindir
 ROOT = Path(__file__).resolve().parents[2]
 WARM_UP, CALLS = 7, 10
 DUMP = "select pg_sleep(0)"  # callgrind writes its counters at each call of this function
+NOON = "timestamptz '2030-01-01 12:00Z'"
+
+
+def set_clock(expression: str) -> str:
+    return (
+        "create or replace function pgbaton._now() returns timestamptz language sql volatile"
+        f" as $$ select {expression} $$"
+    )
+
+
+def busy_queue(queue: str) -> list[str]:
+    return [
+        f"select pgbaton.create_fifo_queue('{queue}')",
+        f"select count(*) from pgbaton.enqueue_batch('{queue}', array_fill(jsonb '{{}}', '{{64}}'),"
+        " array_fill(text 'k', '{64}'))",
+    ]
+
 
 SET_UP = [
-    "create or replace function pgbaton._now() returns timestamptz language sql volatile"
-    " as $$ select timestamptz '2030-01-01 12:00Z' $$",
+    set_clock(NOON),
+    "create sequence clock",
     "select pgbaton.create_queue('plain'), pgbaton.create_queue('retry')",
     "select pgbaton.create_fifo_queue('fifo')",
-    "select pgbaton.create_fifo_queue('busy')",
-    "select count(*) from pgbaton.enqueue_batch('busy', array_fill(jsonb '{}', '{64}'),"
-    " array_fill(text 'k', '{64}'))",
+    *busy_queue("busy"),
     "create table held (ids bigint[], tokens bigint[])",
     "insert into held values ('{}', '{}')",
+    "create role app in role pgbaton_producer, pgbaton_worker; grant all on held to app",
     "select count(*) from pgbaton.enqueue_batch('plain', array_fill(jsonb '{}', '{6000}'))",
     "select count(*) from pgbaton.enqueue_batch('retry', array_fill(jsonb '{}', '{1000}'))",
     "select count(*) from pgbaton.enqueue_batch('fifo', array_fill(jsonb '{}', '{4000}'),"
@@ -46,11 +63,11 @@ def after_claim(queue: str, size: int, call: str) -> str:
     )
 
 
-def worker_turn(queue: str) -> str:
+def worker_turn(queue: str, where: str = "") -> str:
     return (
         "update held as h set (ids, tokens) = (select array_agg(id), array_agg(lease_token)"
         f""" from pgbaton.report_and_claim('[]', 'w', '[{{"queue": "{queue}"}}]',"""
-        " completed_ids => h.ids, completed_tokens => h.tokens) where kind = 'claimed')"
+        " completed_ids => h.ids, completed_tokens => h.tokens) where kind = 'claimed')" + where
     )
 
 
@@ -86,6 +103,54 @@ WORKLOADS = {
     "enqueue_jobs": f"select pgbaton.enqueue_jobs('plain', to_jsonb({TEN}))",
 }
 
+# The statements before and after the rows that need a state of their own.
+AROUND: dict[str, tuple[list[str], list[str]]] = {}
+
+
+def add_rows_with_grants(label: str, roles: int, is_restricted: bool = False) -> None:
+    """Three calls of an ordinary role, beside a grant for each of some other roles."""
+    others = [f"other_{n}" for n in range(roles)]
+    before = [f"create role {role}" for role in others]
+    grants = [(role, "retry", "work") for role in others]
+    if is_restricted:
+        grants += [("app", "plain", "enqueue"), ("app", "plain", "work")]
+    before += [  # in 0.4.0, a second grant_queue fails on a single-user server
+        f"insert into pgbaton.queue_grant select id, '{role}', '{action}', now()"
+        f" from pgbaton.queue where name = '{queue}'"
+        for role, queue, action in grants
+    ]
+    after = ["set session authorization postgres", "truncate pgbaton.queue_grant"]
+    for call in ("enqueue_job", "report_and_claim", "claim 1, complete_job"):
+        WORKLOADS[f"{call}, {label}"] = WORKLOADS[call]
+        AROUND[f"{call}, {label}"] = (
+            [*before, "set session authorization app"],
+            [*after, *(f"drop role {role}" for role in others)],
+        )
+
+
+def add_row_with_handler(milliseconds: int) -> None:
+    """One busy key, with a clock that each call advances."""
+    name, queue = f"one busy key, handler of {milliseconds} ms", f"busy{milliseconds}"
+    WORKLOADS[name] = worker_turn(queue, " where nextval('clock') > 0")
+    AROUND[name] = (
+        [
+            *busy_queue(queue),
+            f"alter sequence clock increment {milliseconds}",
+            "select nextval('clock')",
+            set_clock(f"{NOON} + currval('public.clock') * interval '1 ms'"),
+            "update held set ids = '{}', tokens = '{}'",
+        ],
+        [],
+    )
+
+
+add_rows_with_grants("role without grants", 0)
+add_rows_with_grants("beside 1 grant", 1)
+add_rows_with_grants("beside 100 grants", 100)
+add_rows_with_grants("restricted role", 0, is_restricted=True)
+add_row_with_handler(30)
+add_row_with_handler(110)
+
 
 def install_script(checkout: Path, folder: Path) -> str:
     assembler = checkout / "python" / "pgbaton" / "_assemble.py"
@@ -93,12 +158,13 @@ def install_script(checkout: Path, folder: Path) -> str:
     return (folder / "install.sql").read_text("utf-8").partition("\n")[2]
 
 
-def statements(workloads: list[str]) -> Iterator[str]:
-    for workload in workloads:
-        yield from [*[workload] * WARM_UP, DUMP, *[workload] * CALLS, DUMP]
+def statements(names: list[str]) -> Iterator[str]:
+    for name in names:
+        workload, (before, after) = WORKLOADS[name], AROUND.get(name, ([], []))
+        yield from [*before, *[workload] * WARM_UP, DUMP, *[workload] * CALLS, DUMP, *after]
 
 
-def count(checkout: Path, workloads: list[str]) -> list[float]:
+def count(checkout: Path, names: list[str]) -> list[float]:
     """The instructions of one call of each workload."""
     bindir, user = default_bindir().path, "nobody" if os.geteuid() == 0 else None
     with tempfile.TemporaryDirectory(prefix="pgbaton-instructions-") as name:
@@ -115,14 +181,14 @@ def count(checkout: Path, workloads: list[str]) -> list[float]:
                 sys.exit(done.stderr)
 
         server: list[str | Path] = [bindir / "postgres", "--single", "-F", "-D", "data"]
-        run([bindir / "initdb", "--no-sync", "--locale=C", "-E", "UTF8", "data"])
+        run([bindir / "initdb", "--no-sync", "--locale=C", "-E", "UTF8", "-U", "postgres", "data"])
         # With -j a statement ends at a semicolon and an empty line, so the script is one.
         run([*server, "-j", "postgres"], re.sub(r"\n+", "\n", script))
         run([*server, "postgres"], "\n".join(SET_UP) + "\n")
         callgrind = ["--tool=callgrind", "--dump-before=pg_sleep", "--callgrind-out-file=dump"]
-        calls = "\n".join(statements(workloads)) + "\n"
+        calls = "\n".join(statements(names)) + "\n"
         run(["valgrind", *callgrind, *server, "postgres"], calls)
-        dumps = [(folder / f"dump.{2 * n}").read_text() for n in range(1, len(workloads) + 1)]
+        dumps = [(folder / f"dump.{2 * n}").read_text() for n in range(1, len(names) + 1)]
     return [int(dump.rpartition("totals:")[2]) / CALLS for dump in dumps]
 
 
@@ -132,9 +198,8 @@ def main() -> None:
     parser.add_argument("--calls", default="", metavar="REGEX", help="select rows")
     args = parser.parse_args()
     names = [name for name in WORKLOADS if re.search(args.calls, name)]
-    workloads = [WORKLOADS[name] for name in names]
-    ours = count(ROOT, workloads)
-    theirs = count(args.against, workloads) if args.against else ours
+    ours = count(ROOT, names)
+    theirs = count(args.against, names) if args.against else ours
     print("| Call | Instructions | Change |\n|---|--:|--:|")
     for name, now, before in zip(names, ours, theirs, strict=True):
         print(f"| {name} | {now:,.0f} | {now / before - 1:+.1%} |")

@@ -9,8 +9,10 @@ set search_path = pg_catalog, pg_temp
 set jit = off
 as $$
 declare
-    v_allowed constant integer[] := pgbaton._allowed_queues(action);
+    v_allowed integer[];
 begin
+    perform pgbaton._check_action(action);
+    v_allowed := pgbaton._allowed_queues(action);
     return query
     select q.name from pgbaton.queue as q
     where v_allowed is null or q.id = any (v_allowed)

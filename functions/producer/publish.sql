@@ -26,9 +26,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_allowed constant integer[] := case
-        when pgbaton._has_grants() then pgbaton._allowed_queues('enqueue')
-    end;
+    v_allowed constant integer[] := pgbaton._allowed_queues('enqueue');
     v_queue text;
 begin
     perform pgbaton._check_topic(topic, false);

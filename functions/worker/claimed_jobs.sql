@@ -12,9 +12,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_allowed constant integer[] := case
-        when pgbaton._has_grants() then pgbaton._allowed_queues('work')
-    end;
+    v_allowed constant integer[] := pgbaton._allowed_queues('work');
     v_spans pgbaton.span[];
     v_claim record;
 begin

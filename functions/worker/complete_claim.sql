@@ -12,9 +12,7 @@ set jit = off
 as $$
 declare
     v_spans pgbaton.span[];
-    v_allowed constant integer[] := case
-        when pgbaton._has_grants() then pgbaton._allowed_queues('work')
-    end;
+    v_allowed constant integer[] := pgbaton._allowed_queues('work');
 begin
     perform pgbaton._check_token(lease_token);
     if lease_token >= pgbaton._first_key_batch_token() and pgbaton._has_key_batches(lease_token) then

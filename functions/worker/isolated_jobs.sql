@@ -10,7 +10,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_allowed constant integer[] := case when pgbaton._has_grants() then pgbaton._allowed_queues('work') end;
+    v_allowed constant integer[] := pgbaton._allowed_queues('work');
 begin
     perform pgbaton._check_token(lease_token);
     if not pgbaton._has_cohorts() then

@@ -4,9 +4,7 @@ returns integer[]
 language plpgsql volatile
 as $$
 declare
-    v_allowed constant integer[] := case
-        when pgbaton._has_grants() then pgbaton._allowed_queues('work')
-    end;
+    v_allowed constant integer[] := pgbaton._allowed_queues('work');
 begin
     if v_allowed = '{}' then
         perform pgbaton._require_some_queue('work');

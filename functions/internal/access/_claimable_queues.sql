@@ -52,12 +52,10 @@ begin
         -- A name is unknown or repeated.
         perform pgbaton._require_queue(u.name) from unnest(queues) as u (name);
     end if;
-    if pgbaton._has_grants() then
-        v_allowed := pgbaton._allowed_queues('work');
-        if v_allowed is not null then
-            perform pgbaton._require_action(q, 'work') from pgbaton.queue as q
-            where q.name = any (queues) and q.id <> all (v_allowed);
-        end if;
+    v_allowed := pgbaton._allowed_queues('work');
+    if v_allowed is not null then
+        perform pgbaton._require_action(q, 'work') from pgbaton.queue as q
+        where q.name = any (queues) and q.id not in (select unnest(v_allowed));
     end if;
 end;
 $$;

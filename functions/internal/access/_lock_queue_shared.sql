@@ -20,7 +20,7 @@ begin
             perform pgbaton._require_queue(queue);
         end if;
     end if;
-    if pgbaton._has_grants() then
+    if v_queue.id <> all (pgbaton._allowed_queues(action)) then
         perform pgbaton._require_action(v_queue, action);
     end if;
     return v_queue;

@@ -4,9 +4,7 @@ returns void
 language plpgsql stable
 as $$
 begin
-    if pgbaton._has_grants()
-        and not coalesce(queue.id = any (pgbaton._allowed_queues(action)), true)
-    then
+    if queue.id <> all (pgbaton._allowed_queues(action)) then
         raise exception using
             errcode = 'PB009',
             message = format('role %s may not %s on queue "%s"', pgbaton._actor(), action, queue.name),

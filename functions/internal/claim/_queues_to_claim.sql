@@ -18,7 +18,7 @@ begin
         where pgbaton._is_advisory_lock_free(pgbaton._advisory_class('queue drain'), u.id);
         return;
     end if;
-    if pgbaton._has_grants() then
+    if v_queue.id <> all (pgbaton._allowed_queues('work')) then
         perform pgbaton._require_action(v_queue, 'work');
     end if;
     if not v_queue.is_paused and pgbaton._is_advisory_lock_free(pgbaton._advisory_class('queue drain'), v_queue.id) then

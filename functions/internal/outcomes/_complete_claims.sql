@@ -29,7 +29,7 @@ begin
         ) as c;
     end if;
     if cardinality(v_ids) = cardinality(job_ids) and pgbaton._first_key_batch_token() > all (v_tokens)
-        and not pgbaton._has_grants()
+        and pgbaton._allowed_queues('work') is null
     then
         begin
             -- Spans whose jobs are all named with the right token, locked in the order of the primary key.

@@ -9,7 +9,7 @@ declare
     v_span pgbaton.span;
 begin
     -- Checked before locking, so that a queue-restricted caller cannot block other queues' jobs.
-    if pgbaton._has_grants()
+    if pgbaton._allowed_queues('work') is not null
         or lease_token >= pgbaton._first_key_batch_token() and pgbaton._has_key_batches(lease_token)
     then
         return false;

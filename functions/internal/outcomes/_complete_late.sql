@@ -6,9 +6,7 @@ language plpgsql volatile
 as $$
 declare
     v_spans pgbaton.span[];
-    v_allowed constant integer[] := case
-        when pgbaton._has_grants() then pgbaton._allowed_queues('work')
-    end;
+    v_allowed constant integer[] := pgbaton._allowed_queues('work');
 begin
     with late as materialized (
         select h.lo from pgbaton.job_history as h

@@ -27,7 +27,7 @@ begin
         v_names := array_append(v_names, v_entry ->> 'queue');
         v_types := array_append(v_types, v_entry ->> 'job_type');
     end loop;
-    v_allowed := case when pgbaton._has_grants() then pgbaton._allowed_queues('work') end;
+    v_allowed := pgbaton._allowed_queues('work');
     queues := array(
         select q.name from pgbaton.queue as q
         where q.name = any (v_names) and (v_allowed is null or q.id = any (v_allowed))

@@ -13,7 +13,7 @@ language plpgsql volatile
 as $$
 declare
     v_allowed constant integer[] := case
-        when is_fenced and pgbaton._has_grants() then pgbaton._allowed_queues('work')
+        when is_fenced then pgbaton._allowed_queues('work')
     end;
     v_first pgbaton.span;
     v_all pgbaton.span[];

@@ -6,9 +6,7 @@ as $$
 declare
     v_span pgbaton.span;
     v_seen pgbaton.span;
-    v_allowed constant integer[] := case
-        when pgbaton._has_grants() then pgbaton._allowed_queues('work')
-    end;
+    v_allowed constant integer[] := pgbaton._allowed_queues('work');
 begin
     -- If the span splits while we wait for its lock, the job moves to another row, so try again.
     loop

@@ -5,7 +5,7 @@ returns pgbaton.span[]
 language plpgsql volatile
 as $$
 declare
-    v_allowed constant integer[] := case when pgbaton._has_grants() then pgbaton._allowed_queues('work') end;
+    v_allowed constant integer[] := pgbaton._allowed_queues('work');
     v_ids constant bigint[] := array(select i.id from unnest(job_ids) as i (id) order by i.id);
     v_spans pgbaton.span[];
     v_is_whole boolean;
