@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import mmap
 import multiprocessing
 import os
 import signal
@@ -10,6 +11,7 @@ import subprocess
 import sys
 import threading
 from contextvars import ContextVar
+from pathlib import Path
 from types import ModuleType
 from typing import Any
 
@@ -105,3 +107,26 @@ async def in_task_group(job):
 
 def in_own_loop(job):
     asyncio.run(in_task_group(job))
+
+
+KEPT = []
+
+
+def allocate(job):
+    """Keeps and then uses some MB of address space, and logs the call."""
+    with Path(job.payload["log"]).open("a") as calls:
+        print(job.id, file=calls)
+    try:
+        if keep := job.payload.get("keep"):
+            KEPT.append(mmap.mmap(-1, keep << 20))
+        bytes(job.payload.get("use", 0) << 20)
+        return os.getpid()
+    except MemoryError:
+        match job.payload.get("then"):
+            case "wrap":
+                raise Fail("too large") from None
+            case "crash":
+                os.kill(os.getpid(), signal.SIGKILL)
+            case None:
+                raise
+    raise ValueError("unreadable")

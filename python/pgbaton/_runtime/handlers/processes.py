@@ -20,17 +20,24 @@ from typing import Any
 
 from pgbaton._client.tracing import outgoing, within
 from pgbaton._runtime import timing
+from pgbaton._runtime.handlers.isolation import is_unexplained
 from pgbaton._runtime.jobs.run import CURRENT, FIELDS, Handler, Run, RunningJob
 from pgbaton._runtime.outcomes import (
     Failed,
     Outcome,
     Stopped,
+    log,
     of_error,
     of_result,
     packed,
     unpacked,
 )
-from pgbaton._runtime.system.memory import resident_memory
+from pgbaton._runtime.system.memory import (
+    address_space,
+    is_out_of_memory,
+    peak_address_space,
+    resident_memory,
+)
 from pgbaton._runtime.system.output import buffer_by_line, flush_output
 from pgbaton._util.signals import STOP_SIGNALS, StopHandler, restart_system_calls
 
@@ -44,6 +51,11 @@ class Child:
         self._pipe, theirs = CONTEXT.Pipe()
         lifeline, self._lifeline = CONTEXT.Pipe(duplex=False)
         self._is_killed = False
+        self.is_fresh = True
+        """It has run no job yet."""
+        self.is_exhausted = False
+        """Its job ran out of memory, or it died, which is how native code and the kernel say so."""
+        self._size = self._growth = 0
         self._process = CONTEXT.Process(target=serve, args=(theirs, lifeline), daemon=True)
         with _stop_signals_blocked():
             self._process.start()
@@ -52,18 +64,34 @@ class Child:
 
     def run(self, run: Run) -> Outcome:
         """Waits for the outcome; a process that ends without one failed the job."""
+        self.is_fresh = False
         try:
             self._pipe.send((run.handler, FIELDS(run.job), run.worker_id, outgoing(None)))
             while True:
                 what, values = self._pipe.recv()
                 if what == "outcome":
                     return unpacked(*values)
-                run.note_progress(values)
+                if what == "exhausted":
+                    self.is_exhausted = True
+                else:
+                    run.note_progress(values)
         except (EOFError, OSError):
             self._process.join()
             if run.cancel_reason is not None:
                 return Stopped()
+            self.is_exhausted = True
             return Failed(f"the process of the handler {self._how_it_ended()}")
+
+    def has_room(self, limit: int) -> bool:
+        """Whether another job should fit. Call it once before each job but the first.
+
+        Growth in two jobs in a row is taken for a leak that will go on, and in one for a cache.
+        """
+        before, self._size = self._size, address_space(self.pid)
+        earlier, self._growth = self._growth, self._size - before if before else 0
+        if (leak := min(earlier, self._growth)) <= 0:
+            return self._size < limit
+        return peak_address_space(self.pid) + 2 * leak <= limit
 
     def kill(self) -> None:
         """The leader first: it may not have made its group yet."""
@@ -124,7 +152,7 @@ def _stop_signals_blocked() -> Iterator[None]:
 
 
 class Processes:
-    """One process per concurrent job. Each is reused while its memory is within the bound."""
+    """One process per concurrent job. Each is reused while its memory is within the bounds."""
 
     def __init__(self, max_memory: int | None) -> None:
         self._max_memory = max_memory
@@ -135,20 +163,48 @@ class Processes:
         self._is_closed = False
 
     def run(self, run: Run) -> Outcome:
-        """Runs a job in a process and waits for its outcome."""
-        child = self._take()
+        """Runs a job in a process and waits for its outcome.
+
+        Only a fresh process shows that a job exceeds its memory_limit. In any other, earlier jobs
+        may have left too little, so the handler is called once more within the same attempt.
+        """
+        limit = run.handler.memory_limit
+        child = self._take(limit)
+        may_repeat = limit is not None and not child.is_fresh
+        outcome = self._run_in(child, run)
+        if may_repeat and child.is_exhausted and not (run.cancel_reason or self._is_closed):
+            log.warning(
+                "job %s of queue %s starts again in a new process, since one that had run other"
+                " jobs died or ran out of memory",
+                run.job.id,
+                run.job.queue,
+                extra={"pgbaton_event": "new process", "job_id": run.job.id},
+            )
+            return self._run_in(self._start(), run)
+        return outcome
+
+    def _run_in(self, child: Child, run: Run) -> Outcome:
         run.interrupt = child.kill
         if run.cancel_reason is not None:  # asked to stop before there was anything to kill
             child.kill()
-        has_answered = False
+        has_answered = is_spent = False
         try:
             outcome = child.run(run)
-            has_answered = True
+            has_answered, is_spent = True, self._is_spent(child, run.handler, outcome)
             return outcome
         finally:
             run.interrupt = None
             # One that was killed this moment still looks alive.
-            self._put_back(child, is_good=has_answered and run.cancel_reason is None)
+            self._put_back(child, has_answered and run.cancel_reason is None, is_spent)
+
+    def _is_spent(self, child: Child, handler: Handler, outcome: Outcome) -> bool:
+        """Whether its memory is a reason to give it no further job."""
+        if child.is_exhausted:
+            return True
+        limit = handler.memory_limit
+        if limit is not None and is_unexplained(outcome) and address_space(child.pid) > limit / 2:
+            return True  # the error may hide a failed allocation
+        return self._max_memory is not None and resident_memory(child.pid) > self._max_memory
 
     def close(self) -> None:
         """Kills the busy processes. The running loop does not close before the others are gone."""
@@ -178,24 +234,27 @@ class Processes:
         for thread in self._dismissals:
             thread.join()
 
-    def _take(self) -> Child:
+    def _take(self, limit: int | None) -> Child:
         with self._lock:
             while self._idle:
                 child = self._idle.pop()
-                if child.is_alive:
+                if child.is_alive and (limit is None or child.has_room(limit)):
                     return child
                 self._all.discard(child)
-                child.close()
+                if not (child.is_alive and self._dismiss(child)):
+                    child.close()
+        return self._start()
+
+    def _start(self) -> Child:
         child = Child()
         with self._lock:
             self._all.add(child)
         return child
 
-    def _put_back(self, child: Child, is_good: bool) -> None:
-        is_full = self._max_memory is not None and resident_memory(child.pid) > self._max_memory
+    def _put_back(self, child: Child, is_good: bool, is_spent: bool) -> None:
         with self._lock:
             is_good = is_good and child.is_alive and not self._is_closed
-            if is_good and not is_full:
+            if is_good and not is_spent:
                 self._idle.append(child)
                 return
             self._all.discard(child)
@@ -217,9 +276,12 @@ class ReportingRun(Run):
         self._turn = Lock()
 
     def note_progress(self, values: dict[str, Any]) -> None:
+        self.tell("progress", values)
+
+    def tell(self, what: str, values: object = None) -> None:
         with self._turn:
             if self.state != "ended":
-                self._pipe.send(("progress", values))
+                self._pipe.send((what, values))
 
     def end(self, outcome: Outcome) -> None:
         flush_output()
@@ -287,15 +349,18 @@ def serve(pipe: Connection, lifeline: Connection) -> None:
         run = ReportingRun(RunningJob(*fields), handler, pipe)
         run.worker_id = worker_id
         with within(span):
-            run.end(copy_context().run(_outcome, handler, run.job))
+            run.end(copy_context().run(_outcome, run))
 
 
-def _outcome(handler: Handler, job: RunningJob) -> Outcome:
+def _outcome(run: ReportingRun) -> Outcome:
+    handler, job = run.handler, run.job
     CURRENT.set(job)
     try:
         with _memory_limit(handler.memory_limit):
             result = handler.function(job)
     except BaseException as error:
+        if is_out_of_memory(error):
+            run.tell("exhausted")
         return of_error(error, handler.rules)
     return of_result(result)
 

@@ -1,14 +1,54 @@
-"""How much memory a process uses."""
+"""How much memory a process uses, and which errors say that it has run out."""
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from mmap import PAGESIZE
 from pathlib import Path
 
+EXHAUSTED = re.compile(
+    r"out of memory|insufficient memory|not enough memory|bad_alloc|failed to map segment"
+    r"|(cannot|can't|could not|unable to|failed to) (allocate|start new thread)",
+    re.IGNORECASE,
+)
+"""How the system and native libraries report a refused allocation, other than as MemoryError."""
+
 
 def resident_memory(pid: int | str = "self") -> int:
     """Bytes; 0 if the process is gone or the system has no /proc."""
+    return _statm(pid, 1)
+
+
+def address_space(pid: int) -> int:
+    """The bytes that count against `memory_limit`; 0 if unknown."""
+    return _statm(pid, 0)
+
+
+def peak_address_space(pid: int) -> int:
+    """The most that `address_space` has ever been; 0 if unknown."""
     with suppress(OSError):
-        return int(Path(f"/proc/{pid}/statm").read_bytes().split()[1]) * PAGESIZE
+        if found := re.search(rb"VmPeak:\s*(\d+) kB", Path(f"/proc/{pid}/status").read_bytes()):
+            return int(found[1]) * 1024
     return 0
+
+
+def _statm(pid: int | str, column: int) -> int:
+    with suppress(OSError):
+        return int(Path(f"/proc/{pid}/statm").read_bytes().split()[column]) * PAGESIZE
+    return 0
+
+
+def is_out_of_memory(error: BaseException) -> bool:
+    """Whether an allocation failed: in the error, in those that led to it, or in their members."""
+    waiting, seen = [error], set()
+    while waiting:
+        if id(one := waiting.pop()) in seen:
+            continue
+        seen.add(id(one))
+        with suppress(Exception):  # its __str__ is the handler's code
+            if isinstance(one, MemoryError) or EXHAUSTED.search(str(one)):
+                return True
+        waiting += [cause for cause in (one.__cause__, one.__context__) if cause is not None]
+        waiting += one.exceptions if isinstance(one, BaseExceptionGroup) else ()
+    return False

@@ -1,0 +1,85 @@
+"""A job is charged only for the memory that it needs in a fresh process."""
+
+import errno
+import os
+
+import pytest
+from process_handlers import allocate
+
+from pgbaton import Worker
+from pgbaton._runtime.system.memory import is_out_of_memory
+
+LIMIT = 4000
+"""MB of address space, which the handler reserves without touching it."""
+
+
+@pytest.fixture
+def run(dsn, client, tmp_path):
+    """Runs the jobs in order, in one process at a time. Returns them and their numbers of calls."""
+
+    def run(*payloads, max_attempts=1):
+        log = tmp_path / "calls"
+        worker = Worker(dsn, capacity=1)
+        worker.handler("mail", process=True, memory_limit=LIMIT << 20)(allocate)
+        worker.handler("mail", "unlimited", process=True)(allocate)
+        ids = [
+            client.enqueue_job(
+                "mail",
+                {"log": str(log), **payload},
+                job_type=payload.get("type", ""),
+                max_attempts=max_attempts,
+            )
+            for payload in payloads
+        ]
+        worker.run(burst=True)
+        calls = log.read_text().split()
+        return [client.get_job(one) for one in ids], [calls.count(str(one)) for one in ids]
+
+    return run
+
+
+@pytest.mark.parametrize("then", ["wrap", "crash"])
+def test_what_an_earlier_job_kept_costs_no_attempt(run, then, caplog):
+    jobs, calls = run({"keep": 2500}, {"use": 2500, "then": then})
+    assert [(job.state, job.attempt) for job in jobs] == [("completed", 1)] * 2
+    assert calls == [1, 2]
+    assert f"job {jobs[1].id} of queue mail starts again in a new process" in caplog.text
+
+
+def test_a_job_that_needs_too_much_fails_and_the_next_gets_a_new_process(run):
+    jobs, calls = run({"use": LIMIT}, {}, {"use": LIMIT})
+    assert [job.state for job in jobs] == ["failed", "completed", "failed"]
+    assert calls == [1, 1, 2]
+    assert all(job.error_message.startswith("MemoryError") for job in jobs[::2])
+
+
+def test_a_process_that_leaks_is_replaced_before_a_job_fails(run):
+    jobs, calls = run(*[{"keep": 300, "use": 600}] * 14)
+    assert {job.state for job in jobs} == {"completed"}
+    assert set(calls) == {1}
+    assert len({job.result for job in jobs}) == 2
+
+
+def test_a_process_with_a_large_cache_is_kept(run):
+    jobs, _ = run({}, {}, {"keep": 3000}, *[{"use": 300}] * 4)
+    assert len({job.result for job in jobs}) == 1
+
+
+def test_a_process_that_another_handler_filled_is_not_used(run):
+    jobs, calls = run({"keep": LIMIT, "type": "unlimited"}, {"use": 100})
+    assert ([job.state for job in jobs], calls) == (["completed"] * 2, [1, 1])
+
+
+def test_the_retry_of_a_hidden_memory_error_gets_a_new_process(run):
+    jobs, _ = run({"keep": 2500}, {"use": 2500, "then": "hide"}, max_attempts=2)
+    assert (jobs[1].state, jobs[1].attempt) == ("completed", 2)
+
+
+def test_other_signs_of_a_failed_allocation():
+    assert is_out_of_memory(OSError(errno.ENOMEM, os.strerror(errno.ENOMEM)))
+    assert is_out_of_memory(RuntimeError("can't start new thread"))
+    assert is_out_of_memory(ImportError("libm.so: failed to map segment from shared object"))
+    assert is_out_of_memory(ExceptionGroup("several", [KeyError(), MemoryError()]))
+    circular = ValueError("no such street")
+    circular.__cause__ = circular
+    assert not is_out_of_memory(circular)
