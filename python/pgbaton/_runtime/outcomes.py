@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import copyreg
 import inspect
+import json
 import logging
 import pickle
 import re
@@ -16,6 +17,7 @@ import traceback
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from decimal import Decimal
 from typing import Any, Literal, TypeAlias, TypeGuard
 
 from pgbaton._client.tracing import type_name
@@ -146,6 +148,14 @@ class Completed:
         if len(text) > 500_000 or text.count("[") + text.count("{") > 500:
             return True
         return LONG_NUMBER.search(text) is not None
+
+    def is_lost_beside(self, stored: object) -> bool:
+        """Whether there is a result, and the job has stored none or another."""
+        try:
+            readings = [json.loads(self.result or "null", parse_float=n) for n in (float, Decimal)]
+        except (ValueError, RecursionError):
+            return True
+        return readings[0] is not None and stored not in readings
 
 
 @dataclass(frozen=True, slots=True)

@@ -28,6 +28,7 @@ from pgbaton._runtime.outcomes import (
 )
 from pgbaton._runtime.reporting.reporter import REFUSALS
 from pgbaton._runtime.reporting.translation import count_of, failure_instead, report_of
+from pgbaton._runtime.shared.log import EventLog
 from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
 from pgbaton.models import Exchange, JobState, ReportedJob
 from pgbaton.schedules import Declaration
@@ -86,6 +87,7 @@ class Running:
         self._raises = raise_errors
         self._state = state
         self._ran = Ran()
+        self._log = EventLog(WORKER_ID)
 
     async def run(self, advance: bool, limit: int, periodic: bool | None) -> Ran:
         queues = self._handlers.queues
@@ -241,6 +243,10 @@ class Running:
             kinds = {"lease_lost": LeaseLost, "not_found": UnknownJob}
             message = f"the outcome of job {run.job.id} was refused: {answer.verdict}"
             raise kinds.get(answer.verdict, InvalidState)(message)
+        if answer.verdict != "ok" and isinstance(outcome, Completed) and outcome.result:
+            stored = await self._target.call("get_job", run.job.id)
+            if outcome.is_lost_beside(stored.result):
+                self._log.dropped_result(run.job)
         if isinstance(outcome, Unstarted):
             return None
         kind = count_of(outcome, answer.state)

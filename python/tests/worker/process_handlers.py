@@ -15,7 +15,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from pgbaton import Fail, RunningJob, Snooze
+import psycopg
+
+from pgbaton import Client, Fail, RunningJob, Snooze
 
 KNOWN: ContextVar[int | None] = ContextVar("known")
 
@@ -130,3 +132,9 @@ def allocate(job):
             case None:
                 raise
     raise ValueError("unreadable")
+
+
+def complete_itself(job):
+    with psycopg.connect(job.payload["dsn"]) as conn:
+        Client(connection=conn).complete_job(job.id, job.payload["stored"], job.lease_token)
+    return job.payload["returned"]

@@ -63,6 +63,7 @@ def test_the_examples_run(
         assert wait_for_state(client, booked[1], "retry")
     with psycopg.connect(dsn) as conn:
         assert conn.execute("select amount from booking").fetchall() == [(10,)]
+    assert client.get_job(booked[0]).result == {"booked": 10}
     assert client.get_job(report).result == 3
     assert client.get_job(letter).result == {"sent to": "you"}
     assert "sending a card" in capsys.readouterr().out

@@ -85,6 +85,8 @@ class Reporter:
                 continue
             slot.lose()
             message = f"{answer.verdict}, so its outcome {type(outcome).__name__} was dropped"
+            if isinstance(outcome, Completed) and outcome.result is not None:
+                message += ", with the result that the handler returned"
             self._context.log.problem(
                 logging.WARNING, "dropped", run.job, message, verdict=answer.verdict
             )
@@ -126,16 +128,22 @@ class Reporter:
     async def _was_stored(
         self, run: Run, outcome: Outcome, answer: ReportedJob, is_repeated: bool
     ) -> bool:
-        """Whether an earlier call, or a handler that completed its own job, stored the outcome."""
+        """Whether an earlier call, or a handler that completed its own job, stored the outcome.
+
+        Warns if the handler returned a result that its own completion did not store.
+        """
         if isinstance(outcome, Completed) != (answer.state is JobState.COMPLETED):
             return False
-        if is_repeated or not isinstance(outcome, Completed):
+        if not isinstance(outcome, Completed) or (is_repeated and outcome.result is None):
             return is_repeated
         try:
             found = await self._database.retrying(lambda: self._database.client.get_job(run.job.id))
         except psycopg.Error:  # the role may not read jobs
-            return False
-        return found.claimed_at == run.job.claimed_at
+            return is_repeated
+        is_ours = found.claimed_at == run.job.claimed_at
+        if is_ours and outcome.is_lost_beside(found.result):
+            self._context.log.dropped_result(run.job)
+        return is_ours or is_repeated
 
     def _count(self, run: Run, outcome: Outcome, state: JobState | None) -> None:
         kind = count_of(outcome, state)

@@ -25,6 +25,7 @@ class EventLog:
         self.fifo_queues: dict[str, QueueInfo] = {}
         self._blocked_since: dict[int, datetime] = {}
         """When the first attempt began, of the latest FIFO jobs that failed it here."""
+        self._dropping_results: set[tuple[str, str]] = set()
 
     def worker(self, level: int, event: str, message: str) -> None:
         extra = {"pgbaton_event": event, "worker_id": self._worker_id}
@@ -36,6 +37,18 @@ class EventLog:
     def problem(self, level: int, event: str, job: ClaimedJob, message: str, **more: str) -> None:
         """Logs a problem with storing the job's outcome."""
         log.log(level, "%s: %s", _name(job), message, extra=self._fields(event, job) | more)
+
+    def dropped_result(self, job: ClaimedJob) -> None:
+        """Warns once for each queue and job type, since one handler may serve many tasks."""
+        if (job.queue, job.job_type) not in self._dropping_results:
+            self._dropping_results.add((job.queue, job.job_type))
+            kind = f" of type {job.job_type}" if job.job_type else ""
+            message = (
+                "its handler completed it and then returned a result, which is dropped: pass the"
+                " result to complete_job, or return None. This is not logged again for the"
+                f" queue's jobs{kind}"
+            )
+            self.problem(logging.WARNING, "result dropped", job, message)
 
     def failure(self, job: ClaimedJob, failed: Failed, is_final: bool) -> None:
         most = "" if job.max_attempts is None else f" of {job.max_attempts}"
