@@ -42,6 +42,7 @@ SET_STEP = "insert into orders values (%s, %s) on conflict (id) do update set st
 ANSWER_WITHIN = 0.25  # seconds
 LATER = (408, 425, 429)  # these, 500 and above: not now; other refusals are for good
 LONGEST_WAIT = 3600  # seconds, whatever Retry-After says: the order waits as long
+BREAK = timedelta(seconds=30)  # after a 429 that names no delay
 REFUSED = ("order-7", "packed")  # the event that billing never takes
 
 
@@ -102,6 +103,8 @@ class Deliveries:
         self.note(job, str(status))
         if is_accepted(status):
             return {"status": status}
+        if status == 429:  # all events for this receiver wait, and none uses an attempt
+            raise pgbaton.Snooze(wait or BREAK, pause="queue")
         if is_for_now(status):
             raise pgbaton.Retry(f"status {status}", after=wait)
         raise pgbaton.Fail(f"status {status}")  # it will never want it
@@ -189,6 +192,7 @@ class Receiver:
     name: str
     arrivals: dict[str, list[Arrival]] = field(default_factory=lambda: defaultdict(list))
     settled: set[str] = field(default_factory=set)
+    throttled: set[str] = field(default_factory=set)
     is_open: bool = False
     is_closing: threading.Event = field(default_factory=threading.Event)
 
@@ -212,6 +216,10 @@ class Receiver:
         if webhook_id in self.settled:
             return 200
         status = self.status_of(event, attempt)
+        if status == 429 and webhook_id in self.throttled:  # a snooze repeats the same attempt
+            status = 200
+        elif status == 429:
+            self.throttled.add(webhook_id)
         self.arrivals[event["order"]].append(Arrival(event["number"], status))
         if is_settled(status):
             self.settled.add(webhook_id)
@@ -302,7 +310,7 @@ def run(dsn: str) -> dict[str, int]:
     kinds = Counter(deliveries.answers)
     print(f"\nanswers: {', '.join(f'{count} x {kind}' for kind, count in kinds.most_common())}")
     print("".join(f"{name:17}{figure:4}\n" for name, figure in figures.items()), end="")
-    if (kinds.total(), kinds["200"] + kinds["202"]) != (attempts, completed):
+    if (kinds.total() - kinds["429"], kinds["200"] + kinds["202"]) != (attempts, completed):
         raise RuntimeError("the workers and the database do not agree")
     if not kinds.keys() >= {"503", "429", "422", "TimeoutError", "ConnectionRefusedError"}:
         raise RuntimeError("not everything failed that should")

@@ -5,7 +5,7 @@ import shlex
 import subprocess
 import sys
 import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, urlsplit
 
 import pytest
@@ -19,19 +19,31 @@ from pgbaton import Client, _assemble
 ROOT = _assemble.source_root()
 PAGE = (ROOT / "docs" / "quickstart.md").read_text("utf-8")
 EVENTS = ["created", "paid", "packed", "shipped"]
-PROGRAMS = {"python": [sys.executable], "pgbaton": [sys.executable, "-m", "pgbaton.cli"]}
+PROGRAMS = {
+    "python": [sys.executable],
+    "pgbaton": [sys.executable, "-m", "pgbaton.cli"],
+    "grep": ["grep"],
+}
 
 
 def blocks(language):
     return re.findall(rf"^```{language}\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
 
 
-class Receiver(BaseHTTPRequestHandler):
+class Receiver(SimpleHTTPRequestHandler):
+    """That of `python -m http.server`, with its log in the file that the page names."""
+
     def do_GET(self):
         query = dict(parse_qsl(urlsplit(self.path).query))
         self.server.events.setdefault(int(query["order"]), []).append(query["event"])
-        self.send_response(204)
-        self.end_headers()
+        if self.server.is_busy:
+            self.send_error(429)
+        else:
+            super().do_GET()
+
+    def log_message(self, text, *values):
+        with self.server.log.open("a") as log:
+            log.write(text % values + "\n")
 
 
 class Server(ThreadingHTTPServer):
@@ -39,9 +51,10 @@ class Server(ThreadingHTTPServer):
 
 
 @pytest.fixture
-def receiver():
+def receiver(tmp_path, monkeypatch):
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
     with Server(("127.0.0.1", 0), Receiver) as server:
-        server.events = {}
+        server.events, server.is_busy, server.log = {}, False, tmp_path / "receiver.log"
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         yield server
@@ -66,12 +79,13 @@ def test_events_are_in_order_at_the_receiver_in_key_show_and_on_the_key_page(
     empty_dsn, receiver, browser, tmp_path, monkeypatch
 ):
     monkeypatch.setenv("PGBATON_DSN", empty_dsn)
-    monkeypatch.setenv("no_proxy", "127.0.0.1")
     for name, code in zip(re.findall(r"Save this as `(.*?)`", PAGE), blocks("python"), strict=True):
         (tmp_path / name).write_text(code.replace(":9000", f":{receiver.server_port}"))
     lines = "".join(blocks("sh")).splitlines()
-    *_, key_show = [run(line) for line in lines if not line.startswith("pip install")]
+    *_, logged = [run(line) for line in lines if not line.startswith("pip install")]
+    key_show = run(re.search(r"`(pgbaton key show .*?)`", PAGE)[1])
 
+    assert [logged] == blocks("text")
     assert receiver.events == dict.fromkeys(range(1, 21), EVENTS)
     ids = [int(job_id) for job_id in re.findall(r"^ *(\d+) +completed", key_show, re.MULTILINE)]
     assert ids != sorted(ids)
@@ -83,3 +97,19 @@ def test_events_are_in_order_at_the_receiver_in_key_show_and_on_the_key_page(
             expect(page.locator("#key .entry code")).to_contain_text(EVENTS)
             expect(page.locator("#key .entry > a")).to_have_text([str(job_id) for job_id in ids])
             page.screenshot(path=tmp_path / "key.png")
+
+
+@pytest.mark.slow
+def test_a_429_pauses_the_queue(dsn, receiver, tmp_path, monkeypatch):
+    monkeypatch.setenv("PGBATON_DSN", dsn)
+    monkeypatch.chdir(tmp_path)
+    receiver.is_busy = True
+    shop, _ = blocks("python")
+    (tmp_path / "shop.py").write_text(shop.replace(":9000", f":{receiver.server_port}"))
+    with Client(dsn) as client:
+        client.create_fifo_queue("orders")
+        event = {"order": 1, "event": "created"}
+        client.enqueue_job("orders", event, job_type="notify", singleton_key="order-1")
+        run("pgbaton worker run shop:worker --burst")
+        other = client.enqueue_job("orders", singleton_key="order-2")
+        assert "paused" in client.why_not_running(other)

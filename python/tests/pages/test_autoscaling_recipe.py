@@ -13,7 +13,7 @@ QUEUE = "order-events"
 
 def test_it_respects_pauses_and_max_running(conn):
     [query] = (step.statements for step in steps(PAGE) if "as workers" in step.statements)
-    role, tenant = (f"role_{uuid4().hex}" for _ in range(2))
+    role, producer = (f"role_{uuid4().hex}" for _ in range(2))
 
     def workers():
         with conn.transaction(force_rollback=True):
@@ -24,8 +24,8 @@ def test_it_respects_pauses_and_max_running(conn):
         client = Client(connection=conn)
         client.create_fifo_queue(QUEUE)
         conn.execute(f"create role {role} in role pgbaton_monitor")
-        conn.execute(f"create role {tenant}")
-        client.grant_queue(tenant, QUEUE, "enqueue")  # from now on, calls check their caller
+        conn.execute(f"create role {producer}")
+        client.grant_queue(producer, QUEUE, "enqueue")  # from now on, calls check their caller
         client.enqueue_batch(QUEUE, range(120), [str(n % 60) for n in range(120)])
         assert workers() == 6
         for key in range(10):

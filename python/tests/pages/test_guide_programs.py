@@ -87,8 +87,8 @@ def test_the_tests_of_the_testing_guide_pass(dsn, tmp_path):
     assert "4 passed" in done.stdout, done.stdout + done.stderr
 
 
-def test_webhooks_are_retried_in_order_and_a_refusal_blocks_one_subscriber(dsn):
-    trouble = {("/billing", "created"): 503, ("/warehouse", "paid"): 422}
+def deliver_webhooks(trouble, retry_after):
+    """Runs the service until nothing is due. Returns what arrived for billing and the warehouse."""
     arrived = {"/billing": [], "/warehouse": []}
 
     class Receiver(BaseHTTPRequestHandler):
@@ -96,7 +96,7 @@ def test_webhooks_are_retried_in_order_and_a_refusal_blocks_one_subscriber(dsn):
             event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["event"]
             arrived[self.path].append((event, self.headers["Webhook-Id"]))
             self.send_response(trouble.pop((self.path, event), 204))
-            self.send_header("Retry-After", "0")
+            self.send_header("Retry-After", retry_after)
             self.end_headers()
 
     [(code, _)] = examples("webhooks.md")
@@ -108,9 +108,23 @@ def test_webhooks_are_retried_in_order_and_a_refusal_blocks_one_subscriber(dsn):
             names["worker"].run(burst=True)
         finally:
             server.shutdown()
-    billing, warehouse = arrived.values()
+    return arrived.values()
+
+
+def test_webhooks_are_retried_in_order_and_a_refusal_blocks_one_subscriber(dsn):
+    trouble = {("/billing", "created"): 503, ("/warehouse", "paid"): 422}
+    billing, warehouse = deliver_webhooks(trouble, "0")
     assert [event for event, _ in billing] == ["created", "created", "paid", "shipped"]
     assert billing[0] == billing[1]
     assert [event for event, _ in warehouse] == ["created", "paid"]
     with Client(dsn) as client:
         assert [key.singleton_key for key in client.blocked_keys()] == ["warehouse/17"]
+
+
+def test_a_429_pauses_one_subscriber_of_the_webhooks(dsn):
+    billing, warehouse = deliver_webhooks({("/billing", "paid"): 429}, "600")
+    assert [event for event, _ in billing] == ["created", "paid"]
+    assert [event for event, _ in warehouse] == ["created", "paid", "shipped"]
+    with Client(dsn) as client:
+        [paused] = client.list_tenants("webhooks", tenant="billing")
+    assert paused.held_by == "pause"

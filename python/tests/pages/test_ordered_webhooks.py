@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from pgbaton import Client, Fail, Retry, _assemble
+from pgbaton import Client, Fail, Retry, Snooze, _assemble
 
 pytestmark = pytest.mark.slow
 
@@ -44,7 +44,8 @@ def test_every_event_arrives_in_order(
     assert (figures["events"], figures["deliveries"], figures["given up"]) == (60, 84, 1)
     assert figures["retries"] == figures["failures"] - 1 > 20
     lines = capsys.readouterr().out.splitlines()
-    assert sum("  attempt " in line for line in lines) == figures["attempts"]
+    tries = [line for line in lines if "  attempt " in line]
+    assert sum(not line.endswith(" 429") for line in tries) == figures["attempts"] < len(tries)
     billed = [line.split()[2] for line in lines if line.startswith("billing    order-1 ")]
     assert list(dict.fromkeys(billed)) == example.STEPS
     shown = PAGE.read_text("utf-8")
@@ -113,7 +114,7 @@ def test_every_2xx_is_a_success(example: ModuleType, status: int) -> None:
     assert delivered(example, status) == {"status": status}
 
 
-@pytest.mark.parametrize("status", [408, 425, 429, 500, 502, 503, 504, 599])
+@pytest.mark.parametrize("status", [408, 425, 500, 502, 503, 504, 599])
 def test_temporary_errors_are_retried(example: ModuleType, status: int) -> None:
     raised = delivered(example, status)
     assert type(raised) is Retry
@@ -126,7 +127,9 @@ def test_permanent_errors_are_not_retried(example: ModuleType, status: int) -> N
 
 
 def test_a_receiver_says_how_long_to_wait(example: ModuleType) -> None:
-    assert delivered(example, 429, **{"Retry-After": "7"}).after == timedelta(seconds=7)
+    snooze = delivered(example, 429, **{"Retry-After": "7"})
+    assert (type(snooze), snooze.delay) == (Snooze, timedelta(seconds=7))
+    assert delivered(example, 429).delay == example.BREAK
     assert delivered(example, 503, **{"Retry-After": "7"}).after == timedelta(seconds=7)
 
 
