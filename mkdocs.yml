@@ -70,9 +70,8 @@ nav:
       - recipes.md
   - Spark:
       - Quick start: spark-quickstart.md
-      - Enqueueing: spark.md
+      - Enqueueing and results: spark.md
       - Processing: spark-process.md
-      - Reading results: spark-runs.md
       - Streams: spark-streams.md
       - Clusters: spark-clusters.md
       - spark-data-source.md

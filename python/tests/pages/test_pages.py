@@ -64,7 +64,6 @@ RUN_BY = {
     ("docs/spark-process.md", "python"): "spark/test_spark_pages.py",
     ("docs/spark-quickstart.md", "python"): "spark/test_spark_quickstart.py",
     ("docs/spark-quickstart.md", "sh"): "spark/test_spark_quickstart.py",
-    ("docs/spark-runs.md", "python"): "spark/test_spark_pages.py",
     ("docs/sqlalchemy.md", "python"): "apps/test_example_apps.py",
     ("docs/sqlalchemy.md", "sh"): "apps/test_example_apps.py",
     ("docs/tasks.md", "python"): "worker/test_tasks_docs.py",

@@ -78,8 +78,8 @@ def test_a_report_and_outcomes_of_a_run(
 def test_limits_hold_for_what_spark_enqueues_and_a_job_waits_for_a_run(
     spark: SparkSession, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
-    """As docs/spark-runs.md says."""
-    text = (_assemble.source_root() / "docs" / "spark-runs.md").read_text("utf-8")
+    """As docs/spark.md says."""
+    text = (_assemble.source_root() / "docs" / "spark.md").read_text("utf-8")
     [after_run] = re.findall(r'AFTER_RUN = """(.*?)"""', text, re.DOTALL)
     conn.execute("select pgbaton.create_queue('reports')")
     conn.execute("select pgbaton.set_queue_limits('mail', max_running => 3)")

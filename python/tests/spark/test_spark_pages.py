@@ -106,11 +106,10 @@ def test_the_examples_of_the_guide(
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    [write] = examples("docs/spark.md")
+    write, ended, history, dead, rows_after, after = examples("docs/spark.md")
     processed, stream, follow = examples("docs/spark-streams.md")
     compare, inbox, by_stripe = examples("docs/spark-data-source.md")
     work_off = examples("docs/spark-process.md")[-1]
-    ended, history, dead, rows_after, after = examples("docs/spark-runs.md")
     for queue in ("flights", "orders"):
         conn.execute("select pgbaton.create_fifo_queue(%s)", [queue])
     conn.execute("select pgbaton.create_queue('mail')")
