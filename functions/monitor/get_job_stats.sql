@@ -4,12 +4,16 @@ create or replace function pgbaton.get_job_stats(tags text[] default '{}')
 returns pgbaton.job_stats
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
-set enable_nestloop = off
 set jit = off
 as $$
 declare
     v_tags constant text[] := pgbaton._normalize_tags(tags);
     v_allowed constant integer[] := pgbaton._allowed_queues('monitor');
+    v_lane_ids constant integer[] := array(
+        select l.id from pgbaton.lane as l
+        where l.tags @> v_tags and (v_allowed is null or l.queue_id = any (v_allowed))
+        order by l.id
+    );
     v_stats pgbaton.job_stats;
 begin
     select
@@ -26,9 +30,7 @@ begin
             cross join lateral (
                 select k.lane_id from pgbaton.job as k where k.id = r.job_id offset 0
             ) as j
-            inner join pgbaton.lane as l on l.id = j.lane_id
-            where r.retry_count > 0 and l.tags @> v_tags
-                and (v_allowed is null or l.queue_id = any (v_allowed))
+            where r.retry_count > 0 and v_lane_ids[width_bucket(j.lane_id, v_lane_ids)] = j.lane_id
         )
     into v_stats
     from (
@@ -36,8 +38,7 @@ begin
         union all
         select h.state, h.lane_id, h.hi - h.lo + 1, true from pgbaton.job_history as h
     ) as c
-    inner join pgbaton.lane as l on l.id = c.lane_id
-    where l.tags @> v_tags and (v_allowed is null or l.queue_id = any (v_allowed));
+    where v_lane_ids[width_bucket(c.lane_id, v_lane_ids)] = c.lane_id;
     return v_stats;
 end;
 $$;

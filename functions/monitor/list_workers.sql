@@ -18,6 +18,7 @@ as $$
 declare
     v_allowed constant integer[] := pgbaton._queue_filter(queue, 'monitor');
     v_visible constant integer[] := pgbaton._allowed_queues('monitor');
+    v_all_ids constant integer[] := array(select q.id from pgbaton.queue as q);
     v_sleeper_floor constant bigint := pgbaton._sleeper_floor();
 begin
     return query
@@ -26,6 +27,10 @@ begin
         from pgbaton.held_span as a
         where (v_allowed is null or a.queue_id = any (v_allowed))
         group by a.worker_id, a.queue_id
+    ), busy as (
+        select a.worker_id, array_agg(a.queue_id) as queue_ids, array_agg(a.jobs) as jobs
+        from running as a
+        group by a.worker_id
     ), asleep as (
         select
             a.worker_id, min(a.asleep_at) as asleep_at, bool_or(a.queue_ids is null) as takes_all,
@@ -42,10 +47,10 @@ begin
         pgbaton._now() - w.heartbeat_at,
         array(
             select q.name from pgbaton.queue as q
-            where (s.takes_all or q.id = any (s.queue_ids || r.queue_ids))
+            where q.id = any (case when s.takes_all then v_all_ids else s.queue_ids || r.queue_ids end)
                 and (v_visible is null or q.id = any (v_visible))
                 and (coalesce(w.queue_ids, '{}') = '{}' or q.id = any (w.queue_ids))
-            order by q.name
+            order by q.name || ''  -- not through the index of names, which has all queues
         ),
         pgbaton._is_silent(w.heartbeat_at, pgbaton._now()),
         e.queues, e.job_types
@@ -58,9 +63,11 @@ begin
     ) as i
     left join pgbaton.worker as w
         on w.worker_id = i.worker_id and (v_allowed is null or w.queue_ids = '{}' or w.queue_ids && v_allowed)
+    left join busy as u on u.worker_id = i.worker_id
     cross join lateral (
-        select sum(o.jobs)::bigint as jobs, array_agg(o.queue_id) as queue_ids from running as o
-        where o.worker_id = i.worker_id and (coalesce(w.queue_ids, '{}') = '{}' or o.queue_id = any (w.queue_ids))
+        select sum(o.jobs)::bigint as jobs, array_agg(o.queue_id) as queue_ids
+        from unnest(u.queue_ids, u.jobs) as o (queue_id, jobs)
+        where coalesce(w.queue_ids, '{}') = '{}' or o.queue_id = any (w.queue_ids)
     ) as r
     cross join lateral (
         select

@@ -26,12 +26,10 @@ begin
         );
     end if;
     return query
-    with held as materialized (
-        select s.queue_id, sum(s.hi - s.lo + 1)::bigint as jobs from pgbaton.held_span as s group by s.queue_id
-    )
-    select q.name, coalesce(h.jobs, 0) + pgbaton._startable_jobs(q, most)
+    select
+        q.name,
+        coalesce(((select pgbaton._running_by_queue()) -> q.id::text)::bigint, 0) + pgbaton._startable_jobs(q, most)
     from pgbaton.queue as q
-    left join held as h on h.queue_id = q.id
     where v_queue_ids is null or q.id = any (v_queue_ids)
     order by q.name;
 end;

@@ -5,6 +5,7 @@ language plpgsql volatile
 as $$
 begin
     perform from pgbaton.queue as q order by q.id for no key update;
-    update pgbaton.queue as q set is_paused = q.is_paused;
+    -- Once in a transaction is enough, and each further version would slow down its next grant.
+    update pgbaton.queue as q set is_paused = q.is_paused where q.xmin <> pg_current_xact_id()::xid;
 end;
 $$;

@@ -12,16 +12,14 @@ as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_has_holds constant boolean := pgbaton._has_holds();
+    v_running constant jsonb := pgbaton._running_by_queue();
 begin
     return query
-    with held as (
-        select s.queue_id, sum(s.hi - s.lo + 1)::bigint as jobs from pgbaton.held_span as s group by s.queue_id
-    )
     select
         q.name, q.policy, q.is_paused,
         least(r.pending, most)::bigint, least(t.scheduled, most)::bigint,
         (case when q.id = any (backlogged_ids) then most else least(w.jobs, most) end)::bigint,
-        coalesce((select h.jobs from held as h where h.queue_id = q.id), 0),
+        coalesce((v_running -> q.id::text)::bigint, 0),
         least(r.retrying + t.retrying, most)::bigint, least(r.recovered + t.recovered, most)::bigint,
         f.jobs, v_now - n.created_at,
         least(f.keys + t.keys, most), v_now - least(f.since, t.since), greatest(f.retries, t.retries, 0)
