@@ -6,6 +6,7 @@ import codecs
 import io
 import json
 import re
+from collections.abc import Callable
 from typing import IO, Any
 
 _MARKS = (codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE, codecs.BOM_UTF32_BE)
@@ -26,13 +27,17 @@ class _Replayed(io.RawIOBase):
 
     def __init__(self, head: bytes, rest: IO[bytes]) -> None:
         self._head, self._rest = io.BytesIO(head), rest
+        self._read = getattr(rest, "read1", rest.read)  # waits at most once
         self.bytes_read = 0
+        self.before_read: Callable[[IO[bytes]], None] = lambda _: None
 
     def readable(self) -> bool:
         return True
 
     def readinto(self, buffer: Any) -> int:
-        data = self._head.read(len(buffer)) or self._rest.read(len(buffer))
+        if not (data := self._head.read(len(buffer))):
+            self.before_read(self._rest)
+            data = self._read(len(buffer))
         buffer[: len(data)] = data
         self.bytes_read += len(data)
         return len(data)
@@ -63,6 +68,10 @@ class TextReader:
     @property
     def bytes_read(self) -> int:
         return self._raw.bytes_read
+
+    def before_each_read(self, wait: Callable[[IO[bytes]], None]) -> None:
+        """Calls `wait` with the file before each read that may block, in place of any other."""
+        self._raw.before_read = wait
 
     def read(self, size: int) -> str:
         return self._checked(self._text.read(size))

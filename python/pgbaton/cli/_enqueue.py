@@ -24,6 +24,7 @@ from pgbaton.cli._payload import (
     field_text,
     open_text,
     parse,
+    parse_object,
     read_json,
 )
 from pgbaton.cli._tenant_notes import note_if_ignored
@@ -188,7 +189,7 @@ def enqueue(
     fields = {option: field for option, field in named.items() if field is not None}
     if path is None:
         body = JsonText("{}") if payload is None else read_json(payload, encoding=encoding)
-        job = _with_fields({"payload": body, **options}, fields)
+        job = {**_from_fields(body, fields), **options, "payload": body}
         with client_of(dsn) as client:
             job_id = client.enqueue_job(queue, **job)
             print_answer({"job_id": job_id}, job_id, as_json)
@@ -197,8 +198,11 @@ def enqueue(
         return
 
     def job_of(text: str) -> NewJob:
-        job = job_arguments(text) if jobs else {"payload": parse(text, "payload")}
-        return cast(NewJob, _with_fields({**options, **job}, fields))
+        if jobs:
+            job = {**options, **job_arguments(text)}
+            return cast(NewJob, {**_from_fields(job.get("payload", "{}"), fields), **job})
+        body = JsonText(text) if fields else parse(text, "payload")  # _from_fields validates too
+        return cast(NewJob, {**_from_fields(text, fields), **options, "payload": body})
 
     usual = "\t" if path.lower().endswith(".tsv") else ","
     columns = () if jobs else tuple(fields.values())
@@ -207,7 +211,7 @@ def enqueue(
     with open_text(path, encoding, " or pass --encoding, such as cp1252") as reader:
         format = format or (format_of(path, reader.head) if lines is None else Format.JSONL)
         entries = batches(records(reader, format, layout, jobs), job_of)
-        load(dsn, queue, entries, lambda: reader.bytes_read, total, as_json)
+        load(dsn, queue, entries, reader, total, as_json)
 
 
 def _delimiter(given: str | None) -> str | None:
@@ -227,9 +231,9 @@ def _headers(given: list[str] | None) -> dict[str, str] | None:
     return {name: value for name, _, value in pairs}
 
 
-def _with_fields(job: dict[str, Any], fields: dict[str, str]) -> dict[str, Any]:
-    """Adds the options that come from fields of the payload, unless the job has them."""
+def _from_fields(payload: str, fields: dict[str, str]) -> dict[str, Any]:
+    """The options that come from fields of the payload."""
     if not fields:
-        return job
-    payload = job.get("payload", "{}")
-    return {**{option: field_text(payload, field) for option, field in fields.items()}, **job}
+        return {}
+    members = parse_object(payload, "payload") or {}
+    return {option: field_text(members, field) for option, field in fields.items()}

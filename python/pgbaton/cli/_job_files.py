@@ -13,12 +13,12 @@ from typing import Any
 import typer
 
 from pgbaton._serde.arguments import SingleJob
-from pgbaton._serde.json_text import read_exact
+from pgbaton._serde.json_text import JsonText, read_exact
 from pgbaton._util.encoding import TextReader
 from pgbaton.cli._csv import Layout, csv_rows
 from pgbaton.cli._errors import say
 from pgbaton.cli._io import instant
-from pgbaton.cli._payload import line_error, parse, parse_object
+from pgbaton.cli._payload import Members, Written, line_error, parse, parse_object
 from pgbaton.cli._records import Record, bad_line, has_any, json_array, json_lines
 from pgbaton.cli._text import one_line
 
@@ -101,20 +101,30 @@ def _noting_an_array(lines: Iterator[Record]) -> Iterator[Record]:
 def _csv_records(reader: TextReader, layout: Layout, are_jobs: bool) -> Iterator[Record]:
     for number, cells in csv_rows(reader, layout, say):
         try:
-            text = _job_object(cells) if are_jobs else _dump(cells)
+            text = _job_object(cells) if are_jobs else _written(_dump(cells), cells)
         except typer.BadParameter as error:
             raise line_error(number, error) from error
         yield number, text
 
 
-def _job_object(cells: dict[str, str]) -> str:
+def _job_object(cells: dict[str, str]) -> Written:
     """An empty cell leaves its parameter out."""
-    members = (
-        f"{_dump(name)}:{parse(cell, f'{name} cell') if name in _JSON_COLUMNS else _dump(cell)}"
+    members = {
+        name: parse(cell, f"{name} cell") if name in _JSON_COLUMNS else cell
         for name, cell in cells.items()
         if cell
+    }
+    parts = (
+        f"{_dump(name)}:{part if isinstance(part, JsonText) else _dump(part)}"
+        for name, part in members.items()
     )
-    return "{" + ",".join(members) + "}"
+    return _written("{" + ",".join(parts) + "}", members)
+
+
+def _written(text: str, members: Members) -> Written:
+    written = Written(text)
+    written.members = members
+    return written
 
 
 def job_arguments(text: str) -> dict[str, Any]:
@@ -130,7 +140,8 @@ def job_arguments(text: str) -> dict[str, Any]:
         if name not in SingleJob.__annotations__:
             raise typer.BadParameter(f"enqueue_job has no parameter {name!r}")
         try:
-            job[name] = part if name == "payload" else read_exact(part)
+            is_json = isinstance(part, JsonText) and name != "payload"
+            job[name] = read_exact(part) if is_json else part
         except ValueError as error:
             raise typer.BadParameter(f"{name}: {str(error).partition(';')[0]}") from error
     if isinstance(after := job.get("after"), list):  # an id may be a string, as in SQL

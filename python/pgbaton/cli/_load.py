@@ -5,18 +5,22 @@ from __future__ import annotations
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from json.encoder import encode_basestring
 from shutil import copyfileobj
 from tempfile import SpooledTemporaryFile
-from typing import Any, NamedTuple, cast
+from typing import IO, Any, NamedTuple, cast
 
 import psycopg
 import typer
 
 from pgbaton._client import ignored_keys, ignored_tenants, tracing
 from pgbaton._client.payload_size import fitting
-from pgbaton._serde.arguments import NewJob, SingleJob, job_list, json_value, text
+from pgbaton._serde.arguments import NewJob, SingleJob, job_list, json_value
 from pgbaton._serde.json_text import write
+from pgbaton._util.encoding import TextReader
 from pgbaton._util.text import printable_json, sentence
+from pgbaton.cli._batch_call import BatchCall, Outcomes
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._hints import hint_of
 from pgbaton.cli._io import TextClient, progress
@@ -24,88 +28,114 @@ from pgbaton.cli._key_notes import FileNames
 from pgbaton.cli._payload import line_error
 from pgbaton.cli._records import Record
 from pgbaton.cli._tenant_notes import FileTenants
-from pgbaton.client import Client
 from pgbaton.errors import NotPermitted, PayloadTooLarge, UnknownQueue
-from pgbaton.models import EnqueueOutcome
 
 BATCH_JOBS, BATCH_SIZE = 1000, 1 << 20
 
 
 class Entry(NamedTuple):
-    """A job with its position in the file and its options as JSON."""
+    """A job with its position in the file."""
 
     line: int
     job: NewJob
     options: str
+    """Members of a JSON object, each after a comma."""
 
 
-class Loader(TextClient):
-    def enqueue_entries(self, queue: str, entries: list[Entry]) -> list[EnqueueOutcome]:
-        """Like enqueue_jobs, but does not tokenize payloads, which multiplies their size."""
-        parts = ["["]
-        for _, job, options in entries:
-            rest = options[1:] if options == "{}" else f",{options[1:]}"
-            parts += ['{"payload":', job.get("payload", "{}"), rest, ","]
-        parts[-1] = "]"
-        arguments = {"queue": text(queue), "jobs": "".join(parts)}
-        return self._rows(EnqueueOutcome, "enqueue_jobs", arguments)
+class Refused(Exception):
+    """The server refuses the job of a line, or certainly would."""
+
+    def __init__(self, line: int, cause: psycopg.Error) -> None:
+        super().__init__(f"line {line:,}: {sentence(cause)}")
+        self.hint = hint_of(cause)
+
+
+class Options:
+    """Converts the options of jobs. Most jobs differ only in their key and dedup_id."""
+
+    def __init__(self) -> None:
+        self._known: dict[str, str] = {}
+        self._size = 0
+
+    def members(self, job: NewJob) -> str:
+        rest: dict[str, Any] = dict(job)
+        rest.pop("payload", None)
+        own = ""
+        for name in ("singleton_key", "dedup_id"):
+            # Printable text is storable, and needs no conversion.
+            if isinstance(value := rest.get(name), str) and value.isprintable():
+                own += f',"{name}":{encode_basestring(rest.pop(name))}'
+        spelling = repr(rest)  # unlike ==, tells 1 from 1.0 and true
+        if (members := self._known.get(spelling)) is None:
+            members = str(job_list(tracing.outgoing_jobs([cast(NewJob, rest)])))[2:-2]
+            members = members and f",{members}"
+            self._remember(spelling, members)
+        return members + own
+
+    def _remember(self, spelling: str, members: str) -> None:
+        self._known[spelling] = members
+        self._size += len(spelling) + len(members)
+        if self._size > BATCH_SIZE:
+            self._known, self._size = {}, 0
 
 
 def batches(records: Iterable[Record], job_of: Callable[[str], NewJob]) -> Iterator[list[Entry]]:
     batch: list[Entry] = []
-    size = 0
+    size, options = 0, Options()
     for number, record in records:
         try:
-            batch.append(_entry(number, job_of(record)))
+            batch.append(_entry(number, job_of(record), options))
         except (typer.BadParameter, TypeError, ValueError) as error:
             raise line_error(number, error) from error
         except PayloadTooLarge as error:
-            fail(f"line {number:,}: {sentence(error)}", hint_of(error))
+            raise Refused(number, error) from error
         size += len(record)
         if len(batch) == BATCH_JOBS or size > BATCH_SIZE:
             yield batch
-            batch.clear()
-            size = 0
+            batch, size = [], 0
     if batch:
         yield batch
 
 
-def _entry(number: int, job: NewJob) -> Entry:
-    options = job.copy()
-    fitting(json_value(options.pop("payload", None)))  # refuses what jsonb cannot store
-    return Entry(number, job, str(job_list(tracing.outgoing_jobs([options])))[1:-1])
+def _entry(number: int, job: NewJob, options: Options) -> Entry:
+    fitting(json_value(job.get("payload")))  # refuses what jsonb cannot store
+    return Entry(number, job, options.members(job))
+
+
+def _as_json(entries: list[Entry]) -> bytes:
+    """Unlike job_list, does not tokenize payloads, which multiplies their size."""
+    parts = ["["]
+    for _, job, options in entries:
+        parts += ['{"payload":', job.get("payload", "{}"), options, "},"]
+    parts[-1] = "}]"
+    return "".join(parts).encode()
 
 
 def load(
     dsn: str,
     queue: str,
-    entries: Iterable[list[Entry]],
-    position: Callable[[], int],
+    entries: Iterator[list[Entry]],
+    reader: TextReader,
     total: int | None,
     as_json: bool,
 ) -> None:
     """Prints the outcomes after the commit; until then they are kept in a temporary file."""
     counts: Counter[str] = Counter()
-    keys = FileNames("key", "is not ordered with")
-    tenants = FileTenants()
     with SpooledTemporaryFile(BATCH_SIZE, "w+", encoding="utf-8") as output:
         with psycopg.connect(dsn, client_encoding="UTF8", prepare_threshold=None) as connection:
             connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
             with connection.transaction(), progress() as bar:
                 task = bar.add_task("bytes", total=total)
-                for batch in entries:
-                    done, before = _enqueue(connection, queue, batch), counts.total()
-                    output.write("".join(_printed(one, before, as_json) for one in done))
-                    counts.update(one.outcome for one in done)
-                    for entry in batch:
-                        keys.add(entry.line, entry.job.get("singleton_key"))
-                        tenants.add(entry.line, entry.job.get("tenant"))
-                    bar.update(task, completed=position())
-                notes = [*keys.notes(), *tenants.notes()]
-                if keys.has_any and ignored_keys.are_ignored(connection, queue):
-                    notes.append(ignored_keys.warning(queue))
-                if tenants.has_any and ignored_tenants.are_ignored(connection, queue):
-                    notes.append(ignored_tenants.warning(queue))
+
+                def record(done: Outcomes) -> None:
+                    _write(output, done, counts.total(), as_json)
+                    counts.update(outcome for _, _, outcome in done)
+                    bar.update(task, completed=reader.bytes_read)
+
+                try:
+                    notes = _enqueue_all(connection, queue, entries, reader, record)
+                except Refused as error:
+                    fail(str(error), error.hint)
                 if as_json:
                     output.write("\n]\n" if counts else "[]\n")
                 output.seek(0)  # flushes, so a full disk fails before the commit
@@ -116,28 +146,78 @@ def load(
         say(", ".join(f"{count:,} {what}" for what, count in counts.items()) or "no lines")
 
 
-def _printed(one: EnqueueOutcome, before: int, as_json: bool) -> str:
+def _enqueue_all(
+    connection: psycopg.Connection[Any],
+    queue: str,
+    entries: Iterator[list[Entry]],
+    reader: TextReader,
+    record: Callable[[Outcomes], None],
+) -> list[str]:
+    """Records the previous batch and reads the next during each call. Returns notes on the jobs."""
+    keys = FileNames("key", "is not ordered with")
+    tenants = FileTenants()
+    previous: BatchCall | None = None
+    if batch := next(entries, None):
+        TextClient(connection=connection).version()  # refuses an incompatible database
+    while batch:
+        with _enqueuing(connection, queue, batch) as call:
+            if previous is not None:
+                record(previous.outcomes())
+            _add_names(batch, keys, tenants)
+            if _size(batch) > 2 * BATCH_SIZE:  # never hold two large records
+                call.finish()
+                batch.clear()
+            reader.before_each_read(call.wait_for_input)
+            following = next(entries, None)
+        batch, previous = following, call
+    if previous is not None:
+        record(previous.outcomes())
+    notes = [*keys.notes(), *tenants.notes()]
+    if keys.has_any and ignored_keys.are_ignored(connection, queue):
+        notes.append(ignored_keys.warning(queue))
+    if tenants.has_any and ignored_tenants.are_ignored(connection, queue):
+        notes.append(ignored_tenants.warning(queue))
+    return notes
+
+
+def _add_names(batch: list[Entry], keys: FileNames, tenants: FileTenants) -> None:
+    for line, job, _ in batch:
+        keys.add(line, job.get("singleton_key"))
+        tenants.add(line, job.get("tenant"))
+
+
+def _size(batch: list[Entry]) -> int:
+    return sum(len(job.get("payload", "")) + len(options) for _, job, options in batch)
+
+
+def _write(output: IO[str], done: Outcomes, before: int, as_json: bool) -> None:
     if not as_json:
-        return f"{one.job_id or ''}\n"
-    ordinal = one.ordinal + before
-    return (
-        f'{"[" if ordinal == 1 else ","}\n  {{\n    "ordinal": {ordinal},\n'
-        f'    "job_id": {one.job_id or "null"},\n'
-        f'    "outcome": {printable_json(write(one.outcome))}\n  }}'
+        output.write("".join(f"{job_id or ''}\n" for _, job_id, _ in done))
+        return
+    output.write(
+        "".join(
+            f'{"[" if before + ordinal == 1 else ","}\n  {{\n    "ordinal": {before + ordinal},\n'
+            f'    "job_id": {job_id or "null"},\n'
+            f'    "outcome": {printable_json(write(outcome))}\n  }}'
+            for ordinal, job_id, outcome in done
+        )
     )
 
 
-def _enqueue(
+@contextmanager
+def _enqueuing(
     connection: psycopg.Connection[Any], queue: str, batch: list[Entry]
-) -> list[EnqueueOutcome]:
+) -> Iterator[BatchCall]:
+    """Enqueues the batch during the block. A refused job is reported before the block's error."""
+    call = BatchCall(connection)
     try:
-        with connection.transaction():
-            return Loader(connection=connection).enqueue_entries(queue, batch)
+        with connection.transaction(), call.running(queue, _as_json(batch)):
+            yield call
     except psycopg.Error as error:
         if not _is_of_a_job(error):
             raise
         place, cause = _first_refused(connection, queue, batch, error)
-        fail(f"line {batch[place].line:,}: {sentence(cause)}", hint_of(cause))
+        raise Refused(batch[place].line, cause) from error
 
 
 def _is_of_a_job(error: psycopg.Error) -> bool:
@@ -150,27 +230,24 @@ def _first_refused(
     connection: psycopg.Connection[Any], queue: str, jobs: list[Entry], error: psycopg.Error
 ) -> tuple[int, psycopg.Error]:
     """Finds the first job that the server refuses after accepting the earlier ones, and why."""
-    client = Loader(connection=connection)
     first, last = 0, len(jobs)
     while last - first > 1:
         middle = (first + last) // 2
         try:
-            with connection.transaction():
-                client.enqueue_entries(queue, jobs[first:middle])
+            call = BatchCall(connection)
+            with connection.transaction(), call.running(queue, _as_json(jobs[first:middle])):
+                call.finish()
             first = middle
         except psycopg.Error as found:
             error, last = found, middle
-    return first, _of_one(connection, client, queue, jobs[first].job, error)
+    return first, _of_one(connection, queue, jobs[first].job, error)
 
 
 def _of_one(
-    connection: psycopg.Connection[Any],
-    client: Client,
-    queue: str,
-    job: NewJob,
-    error: psycopg.Error,
+    connection: psycopg.Connection[Any], queue: str, job: NewJob, error: psycopg.Error
 ) -> psycopg.Error:
     """The same error without its position in a batch that the user never sees."""
+    client = TextClient(connection=connection)
     for enqueue_it in (
         lambda: client.enqueue_job(queue, **cast(SingleJob, job)),
         lambda: client.enqueue_jobs(queue, [job]),  # also accepts values of the wrong type

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, nullcontext
 from decimal import Decimal
 from json import JSONDecodeError, JSONDecoder
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 import msgspec
 import typer
@@ -27,6 +27,15 @@ _VALUE = msgspec.json.Decoder(msgspec.Raw)
 _MEMBERS = msgspec.json.Decoder(dict[str, msgspec.Raw])
 _KEY = JSONDecoder(parse_int=JsonText, parse_float=JsonText)
 _REFUSED = (msgspec.DecodeError, ValueError, RecursionError)
+
+Members: TypeAlias = Mapping[str, str]
+"""Those of a JSON object. Each is JsonText, or else the value of a string."""
+
+
+class Written(str):
+    """A JSON object that was written from these members, and so needs no parsing."""
+
+    members: Members
 
 
 @contextmanager
@@ -54,14 +63,17 @@ def read_json(argument: str, name: str = "payload", encoding: str | None = None)
 
 def parse(text: str, name: str) -> JsonText:
     try:
-        _VALUE.decode(text.encode())
+        if not isinstance(text, Written):
+            _VALUE.decode(text.encode())
     except _REFUSED:
         return _json(checked, text, name)
     return JsonText(text)
 
 
-def parse_object(text: str, name: str) -> dict[str, JsonText] | None:
+def parse_object(text: str, name: str) -> Members | None:
     """The members of a JSON object; None for any other JSON value."""
+    if isinstance(text, Written):
+        return text.members
     try:
         return {key: JsonText(raw, "utf-8") for key, raw in _MEMBERS.decode(text.encode()).items()}
     except _REFUSED:
@@ -86,13 +98,15 @@ def _why(error: ValueError) -> str:
     return str(error)
 
 
-def field_text(payload: str, field: str) -> str:
+def field_text(payload: str | Members, field: str) -> str:
     """A field as jsonb's ->> returns it, so that values that are equal in SQL give the same key."""
-    members = parse_object(payload, "payload") or {}
+    members = (parse_object(payload, "payload") or {}) if isinstance(payload, str) else payload
     names = names_like(field, members)
     if len(names) > 1:
         raise typer.BadParameter(f"the field {field!r} may be {names[0]!r} or {names[1]!r}")
-    value = members[names[0]] if names else "null"
+    value = members[names[0]] if names else JsonText("null")
+    if not isinstance(value, JsonText):
+        return value
     if value == "null":
         raise typer.BadParameter(f"a payload has no field {field!r}")
     if value.startswith('"'):
