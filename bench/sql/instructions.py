@@ -46,6 +46,7 @@ SET_UP = [
     "select pgbaton.create_queue('plain'), pgbaton.create_queue('retry')",
     "select pgbaton.create_fifo_queue('fifo')",
     *busy_queue("busy"),
+    "select pgbaton.create_queue('lists'), pgbaton.enqueue_job('lists', job_type => 'b')",
     "create table held (ids bigint[], tokens bigint[])",
     "insert into held values ('{}', '{}')",
     "create role app in role pgbaton_producer, pgbaton_worker; grant all on held to app",
@@ -63,10 +64,10 @@ def after_claim(queue: str, size: int, call: str) -> str:
     )
 
 
-def worker_turn(queue: str, where: str = "") -> str:
+def worker_turn(queue: str, where: str = "", entries: str = "") -> str:
     return (
         "update held as h set (ids, tokens) = (select array_agg(id), array_agg(lease_token)"
-        f""" from pgbaton.report_and_claim('[]', 'w', '[{{"queue": "{queue}"}}]',"""
+        f""" from pgbaton.report_and_claim('[]', 'w', '[{{"queue": "{queue}"}}{entries}]',"""
         " completed_ids => h.ids, completed_tokens => h.tokens) where kind = 'claimed')" + where
     )
 
@@ -95,6 +96,12 @@ WORKLOADS = {
     "report_and_claim": worker_turn("plain"),
     "report_and_claim, keyed": worker_turn("fifo"),
     "report_and_claim, one busy key": worker_turn("busy"),
+    "report_and_claim, job types": worker_turn(
+        "plain", entries=', {"queue": "lists", "job_type": "a"}'
+    ),
+    "report_and_claim, with a list": worker_turn(
+        "plain", entries=', {"queue": "lists", "job_type": "a", "min_jobs": 9, "max_wait": "1 s"}'
+    ),
     "enqueue_job": "select pgbaton.enqueue_job('plain')",
     "enqueue_job, keyed": "select pgbaton.enqueue_job('fifo', singleton_key => '1')",
     "enqueue_job, with options": "select pgbaton.enqueue_job('plain', max_attempts => 3)",

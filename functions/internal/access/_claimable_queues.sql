@@ -24,7 +24,7 @@ begin
             array_agg(q.id) filter (where q.is_limited), case when min(q.lease) = max(q.lease) then min(q.lease) end
         into ids, plain_ids, limited_ids, lease
         from pgbaton.queue as q
-        where not q.is_paused and (v_allowed is null or q.id = any (v_allowed));
+        where not q.is_paused and (v_allowed is null or v_allowed[width_bucket(q.id, v_allowed)] = q.id);
         if pgbaton._has_holds() then
             limited_ids := limited_ids || pgbaton._paused_queues(ids);
         end if;
@@ -55,7 +55,7 @@ begin
     v_allowed := pgbaton._allowed_queues('work');
     if v_allowed is not null then
         perform pgbaton._require_action(q, 'work') from pgbaton.queue as q
-        where q.name = any (queues) and q.id not in (select unnest(v_allowed));
+        where q.name = any (queues) and v_allowed[width_bucket(q.id, v_allowed)] is distinct from q.id;
     end if;
 end;
 $$;

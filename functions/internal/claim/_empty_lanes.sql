@@ -11,7 +11,17 @@ declare
     v_event_floor constant bigint := pgbaton._event_floor();
     v_lane record;
     v_lane_ids integer[];
+    v_lanes pgbaton.lanes;
 begin
+    if pgbaton._is_long_filter(job_types, types_by_queue) then
+        v_lanes := pgbaton._lane_starts(queue_ids, null, job_types, tags, v_event_floor, types_by_queue);
+        perform from pgbaton.lane as l where l.queue_id = any (queue_ids) and l.tenant = '' and (l.id < 0) is true
+        union all
+        select from unnest(v_lanes.lane_ids, v_lanes.starts) as l (id, start)
+        where exists (select from pgbaton.claimable_span as s where s.lane_id = l.id and s.position >= l.start offset 0)
+        limit 1;
+        return case when not found then v_lanes.lane_ids end;
+    end if;
     for v_lane in
         select l.id, exists (
             select from pgbaton.claimable_span as s where s.lane_id = l.id and s.position >= coalesce(w.value, 0)

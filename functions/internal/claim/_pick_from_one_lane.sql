@@ -15,7 +15,8 @@ declare
     v_lane_ids constant integer[] := array(
         select l.id from pgbaton.lane as l
         where l.queue_id = _pick_from_one_lane.queue_id and l.tenant = ''
-            and (job_types is null or l.job_type = any (job_types))
+            and (job_types is null
+                or pgbaton._is_long_filter(job_types, null) is not true and l.job_type = any (job_types))
             and (l.tags @> _pick_from_one_lane.tags or l.id < 0)
         limit 2
     );

@@ -17,7 +17,7 @@ begin
     jobs := 0;
     select array_agg(q.id) into queue_ids
     from pgbaton.queue as q
-    where q.id = any (v_queues.ids) and array_position(v_queues.limited_ids, q.id) is null
+    where q.id = any (v_queues.ids) and q.id not in (select unnest(v_queues.limited_ids))
         and (q.policy in ('standard', 'fifo') and not q.is_limited and (q.max_attempts < 3) is not true) is true;
     if queue_ids is null then
         return;

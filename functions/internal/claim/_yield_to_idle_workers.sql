@@ -17,6 +17,7 @@ declare
     v_own_tags constant text[] := tags;
     v_event_floor bigint;
     v_waiting pgbaton.sleeper[];
+    v_own_lanes pgbaton.lane[];  -- those of its job types, with any tags
     v_first record;
     v_lane pgbaton.lane;
     v_behind record;
@@ -32,29 +33,31 @@ begin
     end if;
 
     v_event_floor := pgbaton._event_floor();
+    v_own_lanes := pgbaton._filter_lanes(limited_ids, job_types, types_by_queue, '{}');
     for v_first in
         select f.lane, n.place
-        from pgbaton.lane as l
-        cross join lateral (
+        from (
             -- A ring has no tenant's tag, so a worker that requires one has its own first turns in it.
-            select distinct r.tags
-            from unnest(v_waiting) as s
+            select distinct
+                m.id, m.priority, r.tags,
+                m.id in (select o.id from unnest(v_own_lanes) as o) as has_own_type, m.tags as lane_tags
+            from (select distinct w.limited_ids, w.job_types, w.types_by_queue, w.tags from unnest(v_waiting) as w) as s
+            cross join lateral unnest(pgbaton._filter_lanes(
+                array(select unnest(s.limited_ids) intersect select unnest(_yield_to_idle_workers.limited_ids)),
+                s.job_types, s.types_by_queue, '{}'
+            )) as m
             cross join lateral (
-                select case when l.id < 0 and s.tags <> '{}' then array(
+                select case when m.id < 0 and s.tags <> '{}' then array(
                     select t from unnest(s.tags) as t where starts_with(t, 'tenant:')
                 ) else '{}' end as tags
             ) as r
-            where l.queue_id = any (s.limited_ids) and pgbaton._lane_matches(
-                l.queue_id, l.job_type, l.tags || r.tags, s.job_types, s.types_by_queue, s.tags
-            )
-        ) as w
-        cross join lateral pgbaton._next_in_line(l.id, w.tags, 8, v_event_floor, v_now) as n
+            where m.tags || r.tags @> s.tags
+            offset 0
+        ) as l
+        cross join lateral pgbaton._next_in_line(l.id, l.tags, 8, v_event_floor, v_now) as n
         cross join lateral (select o as lane from pgbaton.lane as o where o.id = n.lane_id offset 0) as f
-        where l.queue_id = any (limited_ids) and l.tenant = ''
-            and not pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, job_types, types_by_queue, v_own_tags)
-            and not pgbaton._lane_matches(
-                l.queue_id, l.job_type, (f.lane).tags, job_types, types_by_queue, v_own_tags
-            )
+        where not (l.has_own_type and l.lane_tags @> v_own_tags)
+            and not (l.has_own_type and (f.lane).tags @> v_own_tags)
         order by l.priority desc, n.place
         limit 16  -- bounds the work of one claim
     loop

@@ -3,17 +3,21 @@
 -- due jobs that could not join the list, which takes jobs_per_key of each key. Reads at most min_jobs claimable spans.
 -- max_wait counts from the earliest _list_start. A job that was claimed before has had its wait, so a snooze or a
 -- release does not begin another.
+-- lanes: the result of _filter_lanes, if the caller has it.
 create or replace function pgbaton._list_wait(
-    queue pgbaton.queue, job_types text[], tags text[], min_jobs integer, jobs_per_key integer, max_wait interval
+    queue pgbaton.queue, job_types text[], tags text[], min_jobs integer, jobs_per_key integer, max_wait interval,
+    lanes pgbaton.lane[] default null
 )
 returns interval
 language plpgsql volatile
 as $$
 declare
-    v_lanes pgbaton.lanes := pgbaton._lane_starts(
-        array[queue.id], case when queue.policy = 'standard' then array[queue.id] end, job_types, tags,
-        pgbaton._event_floor()
-    );
+    v_plain_ids constant integer[] := case when queue.policy = 'standard' then array[queue.id] end;
+    v_lanes pgbaton.lanes := case
+        when lanes is null
+            then pgbaton._lane_starts(array[queue.id], v_plain_ids, job_types, tags, pgbaton._event_floor())
+        else pgbaton._starts_of_lanes(lanes, v_plain_ids, pgbaton._event_floor())
+    end;
     v_now timestamptz := pgbaton._now();
     v_list record;
 begin

@@ -11,13 +11,10 @@ declare
     v_limit pgbaton.queue_limit;
     v_free pgbaton.permit[];
     v_is_open boolean;
-    v_id integer;
+    v_closed_ids integer[];
 begin
-    open_ids := queue_ids;
     if pgbaton._has_holds() then
-        foreach v_id in array coalesce(pgbaton._paused_queues(limited_ids), '{}') loop
-            open_ids := array_remove(open_ids, v_id);
-        end loop;
+        v_closed_ids := pgbaton._paused_queues(limited_ids);
     end if;
     for v_limit in
         select l.* from pgbaton.queue_limit as l
@@ -36,8 +33,13 @@ begin
         if v_is_open then
             free := free || v_free;
         else
-            open_ids := array_remove(open_ids, v_limit.queue_id);
+            v_closed_ids := array_append(v_closed_ids, v_limit.queue_id);
         end if;
     end loop;
+    if cardinality(v_closed_ids) > 1 then
+        open_ids := array(select u.id from unnest(queue_ids) as u (id) where u.id not in (select unnest(v_closed_ids)));
+    else
+        open_ids := array_remove(queue_ids, v_closed_ids[1]);
+    end if;
 end;
 $$;

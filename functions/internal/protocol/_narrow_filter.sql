@@ -9,40 +9,69 @@ create or replace function pgbaton._narrow_filter(
 language plpgsql volatile
 as $$
 declare
+    v_shared constant jsonb := jsonb_path_query_array(subscriptions, '$[*] ? (!exists (@.queue ? (@ != null)))');
     v_queue pgbaton.queue;
+    v_group record;
     v_entry record;
+    v_lane_ids jsonb;  -- by job type
+    v_lanes pgbaton.lane[];
     v_all_types text[];
     v_types text[];
+    v_type text;
     v_open_types text[];
     v_takes_new_types boolean;
     v_wait interval;
     v_lists integer;
+    v_queue_ids integer[];
+    v_narrowed jsonb[];  -- parallel to v_queue_ids
 begin
-    for v_queue in
-        select q.* from pgbaton.queue as q
-        where q.name = any (array(
-            select e.value ->> 'queue' from jsonb_array_elements(subscriptions) as e (value)
-            where e.value ?| '{except,max_wait}'
-        )) and (queues is null or q.name = any (queues)) and not q.is_paused
+    for v_group in
+        select q.queue, g.entries
+        from (
+            select e.value ->> 'queue' as name, jsonb_agg(e.value order by e.ordinal) as entries
+            from jsonb_array_elements(subscriptions) with ordinality as e (value, ordinal)
+            group by 1
+            having bool_or(e.value ?| '{except,max_wait}')
+        ) as g
+        cross join lateral (
+            select n as queue from pgbaton.queue as n where n.name = g.name and not n.is_paused offset 0
+        ) as q
+        where queues is null or g.name in (select unnest(queues))
     loop
+        v_queue := v_group.queue;
         v_all_types := array(
             select distinct l.job_type from pgbaton.lane as l where l.queue_id = v_queue.id and l.tenant = ''
         );
+        v_lane_ids := null;
+        if pgbaton._is_long_filter(v_all_types, null) then  -- so that not every list reads all lanes
+            select coalesce(jsonb_object_agg(t.job_type, t.ids), '{}') into v_lane_ids
+            from (
+                select l.job_type, jsonb_agg(l.id) as ids
+                from unnest(pgbaton._filter_lanes(array[v_queue.id], null, null, _narrow_filter.tags)) as l
+                group by l.job_type
+            ) as t;
+        end if;
         v_open_types := '{}';
         v_takes_new_types := false;
         for v_entry in
-            select e.* from jsonb_to_recordset(subscriptions) as e (
-                queue text, job_type text, "except" text[], min_jobs integer, jobs_per_key integer, max_wait interval
+            select e.* from jsonb_to_recordset(v_group.entries || v_shared) as e (
+                job_type text, "except" text[], min_jobs integer, jobs_per_key integer, max_wait interval
             )
-            where e.queue is null or e.queue = v_queue.name
         loop
             v_types := case
                 when v_entry.job_type is not null then array[v_entry.job_type]
                 else array(select unnest(v_all_types) except select unnest(v_entry.except) order by 1)
             end;
             if v_entry.max_wait is not null then
+                v_lanes := null;
+                if v_lane_ids is not null then
+                    v_lanes := array(select l from pgbaton.lane as l where l.id = any (array(
+                        select jsonb_array_elements(v_lane_ids -> unnest(v_types))::integer
+                    )));
+                end if;
                 v_wait := pgbaton._list_wait(
-                    v_queue, v_types, tags, v_entry.min_jobs, coalesce(v_entry.jobs_per_key, 1), v_entry.max_wait
+                    v_queue, v_types, tags, v_entry.min_jobs, coalesce(v_entry.jobs_per_key, 1), v_entry.max_wait,
+                    v_lanes
                 );
                 -- Workers that wake together must not divide one list. Count again under the lock; without it,
                 -- another claim is taking a list, so there must be a second one.
@@ -52,7 +81,7 @@ begin
                     ) then 1 else 2 end;
                     v_wait := pgbaton._list_wait(
                         v_queue, v_types, tags, v_lists * v_entry.min_jobs, coalesce(v_entry.jobs_per_key, 1),
-                        v_entry.max_wait
+                        v_entry.max_wait, v_lanes
                     );
                 end if;
                 if v_wait > '0' then
@@ -61,14 +90,21 @@ begin
                 end if;
                 continue when coalesce(v_wait > '0', is_claim);
             end if;
-            v_open_types := v_open_types || v_types;
+            foreach v_type in array v_types loop
+                v_open_types := array_append(v_open_types, v_type);  -- unlike ||, it does not copy the array
+            end loop;
             v_takes_new_types := v_takes_new_types or v_entry.job_type is null;
         end loop;
         if v_takes_new_types and not is_claim then
-            continue when v_all_types <@ v_open_types;
+            continue when not exists (select unnest(v_all_types) except select unnest(v_open_types));
             wait := least(wait, '1 second');
         end if;
-        types_by_queue := coalesce(types_by_queue, '{}') || jsonb_build_object(v_queue.id, v_open_types);
+        v_queue_ids := array_append(v_queue_ids, v_queue.id);
+        v_narrowed := array_append(v_narrowed, to_jsonb(v_open_types));
     end loop;
+    if v_queue_ids is not null then
+        select coalesce(types_by_queue, '{}') || jsonb_object_agg(n.id, n.types) into types_by_queue
+        from unnest(v_queue_ids, v_narrowed) as n (id, types);
+    end if;
 end;
 $$;

@@ -31,9 +31,9 @@ begin
     end if;
     if cardinality(v_open_ids) < cardinality(queue_ids) then
         v_next := least(v_next, (
-            select min(pgbaton._next_start(u.id, at)) from unnest(limited_ids) as u (id)
-            where u.id <> all (v_open_ids)
-                and pgbaton._has_work(array[u.id], plain_ids, job_types, tags, null, types_by_queue)
+            select min(pgbaton._next_start(u.id, at))
+            from (select unnest(limited_ids) except select unnest(v_open_ids) offset 0) as u (id)
+            where pgbaton._has_work(array[u.id], plain_ids, job_types, tags, null, types_by_queue)
         ));
     end if;
     is_overdue := coalesce(v_next <= at, false);

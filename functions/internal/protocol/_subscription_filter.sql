@@ -28,15 +28,22 @@ begin
         v_types := array_append(v_types, v_entry ->> 'job_type');
     end loop;
     v_allowed := pgbaton._allowed_queues('work');
-    queues := array(
-        select q.name from pgbaton.queue as q
-        where q.name = any (v_names) and (v_allowed is null or q.id = any (v_allowed))
-    );
+    if v_allowed is null then
+        queues := array(select q.name from pgbaton.queue as q where q.name = any (v_names));
+    else
+        queues := array(
+            select q.name from pgbaton.queue as q
+            where q.name = any (v_names) and v_allowed[width_bucket(q.id, v_allowed)] = q.id
+        );
+    end if;
     if queues = v_names and v_types = '{null}' then  -- all jobs of one queue
         return;
     end if;
-    if not queues @> array_remove(v_names, null) then
-        unavailable := array(select unnest(array_remove(v_names, null)) except select unnest(queues) order by 1);
+    -- The comparison of arrays is cheaper than the query only while they are short.
+    if cardinality(queues) > 16 or not queues @> array_remove(v_names, null) then
+        unavailable := nullif(
+            array(select unnest(array_remove(v_names, null)) except select unnest(queues) order by 1), '{}'
+        );
     end if;
     if array_position(v_names, null) is not null then
         queues := null;
@@ -44,14 +51,19 @@ begin
     job_types := case when array_position(v_types, null) is null then v_types end;
     -- With one queue, or no job type, the two lists describe the pairs exactly.
     if array_remove(v_names, v_names[1]) <> '{}' and array_remove(v_types, null) <> '{}' then
-        select jsonb_object_agg(q.id, coalesce(t.types, '[]')) into types_by_queue
-        from pgbaton.queue as q
-        cross join lateral (
-            select jsonb_agg(p.job_type) as types from unnest(v_names, v_types) as p (queue, job_type)
-            where p.queue is null or p.queue = q.name
+        if queues is null then  -- an entry without a queue stands for one of each queue
+            select v_names || array_agg(q.name), v_types || array_agg(p.job_type) into v_names, v_types
+            from unnest(v_names, v_types) as p (queue, job_type)
+            cross join pgbaton.queue as q
+            where p.queue is null;
+        end if;
+        select jsonb_object_agg(q.id, t.types) into types_by_queue
+        from (
+            select p.queue, jsonb_agg(p.job_type) as types from unnest(v_names, v_types) as p (queue, job_type)
+            group by p.queue
             having count(*) = count(p.job_type)
         ) as t
-        where queues is null or q.name = any (queues);
+        cross join lateral (select n.id from pgbaton.queue as n where n.name = t.queue offset 0) as q;
     end if;
 end;
 $$;

@@ -14,6 +14,12 @@ declare
     end;
     v_lanes pgbaton.lanes;
 begin
+    if pgbaton._is_long_filter(job_types, types_by_queue) then
+        return pgbaton._starts_of_lanes(
+            pgbaton._filter_lanes(queue_ids, job_types, types_by_queue, tags), plain_ids, unsettled_from
+        );
+    end if;
+    -- The same in one statement, which is cheaper for a short filter.
     select
         array_agg(f.lane_id), array_agg(f.priority), array_agg(f.is_plain), array_agg(f.watermark)
     into v_lanes.lane_ids, v_lanes.priorities, v_lanes.are_plain, v_lanes.watermarks
