@@ -33,6 +33,8 @@ ANSWER = 10.0
 """Timeout in seconds for a statement or a test notification."""
 PROXY_DELAY = 1.0
 """Seconds in which a proxy that passes notifications on is expected to do so."""
+RECHECK, LAST_RECHECK = 30.0, 3600.0
+"""The first and the longest wait before another test of a pooler, which may only have been slow."""
 DELAY = re.compile("[0-9]{1,9}")
 """The payload of a notification to a standby, in milliseconds."""
 
@@ -43,12 +45,14 @@ class Listener:
     When the connection is lost, it sets all events, reconnects and sets them again, so consumers
     poll instead of assuming that nothing was missed. After a quiet period it sends itself a
     notification. If that does not arrive (the server is gone, or a pooler has reassigned the
-    session), the connection is replaced. Behind a transaction pooler it stays down.
+    session), the connection is replaced. Behind a transaction pooler it stays down, and tests
+    the pooler again at growing intervals.
     """
 
     def __init__(self, dsn: Dsn) -> None:
         self.is_pooled = False
-        self._is_checked = False
+        self._passes_notifications = False
+        self._recheck = RECHECK
         self._dsn = checked(dsn)
         self._events: dict[str, set[asyncio.Event]] = {}
         self._check_at: dict[asyncio.Event, float] = {}
@@ -137,7 +141,7 @@ class Listener:
         try:
             with deadline(connection, ANSWER):
                 await connection.identify()
-            if not self._is_checked:
+            if not self._passes_notifications:
                 await self._detect_pooler(connection)
             if self.is_pooled:
                 await connection.close()
@@ -151,6 +155,7 @@ class Listener:
 
     async def _detect_pooler(self, connection: AsyncWatchedConnection) -> None:
         """Any pooler invents the backend's pid; only one in session mode passes notifications."""
+        was_pooled, is_heard = self.is_pooled, True
         if not connection.session.is_direct:
             channel = f"pgbaton_{self._proof}"
             await execute(connection, "listen {}", channel)
@@ -158,9 +163,10 @@ class Listener:
                 await execute(sender, "notify {}", channel)
             is_heard = await self._receives_within(connection, PROXY_DELAY)
             await execute(connection, "unlisten {}", channel)
-            self.is_pooled = not is_heard
-        self._is_checked = True
-        if self.is_pooled:
+        self.is_pooled, self._passes_notifications = not is_heard, is_heard
+        if was_pooled and is_heard:
+            log.info("notifications arrive: listening again", extra={"pgbaton_event": "pooler"})
+        elif self.is_pooled and not was_pooled:
             log.warning(
                 "notifications do not pass this connection pooler: polling every second;"
                 " a direct listen_dsn avoids the delay",
@@ -180,7 +186,10 @@ class Listener:
 
     async def _read(self) -> None:
         delays = retry_delays()
-        while not self.is_pooled:
+        while True:
+            if self.is_pooled:
+                await asyncio.sleep(self._recheck)
+                self._recheck = min(4 * self._recheck, LAST_RECHECK)
             try:
                 connection = self._connection
                 if connection is None or connection.closed:

@@ -58,7 +58,16 @@ IDLE_HEARTBEAT = 60.0
 LEASE_FAILURE_POLL = 60.0
 """Between looks for jobs that another session failed for a lost lease, of which no notice tells."""
 SLOW_TIMER = 0.25
-"""A timer whose call took this long moves to its own connection, so that claims do not wait."""
+"""After a call that took this long, timers use another connection, so that claims do not wait."""
+TIMER_DETOUR = 2.0
+"""They return after this long without a slow call, and each time later if slow calls recur."""
+LONGEST_TIMER_DETOUR = 300.0
+"""The bound of that. After twice as long without a slow call, the earlier ones are forgotten."""
+
+# Logging
+
+WARNING_INTERVAL = 3600.0
+"""A warning about a passing condition is repeated after this long, or it would hide the next."""
 
 # Connections
 

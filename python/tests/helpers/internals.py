@@ -243,6 +243,11 @@ def block_completions(conn) -> None:
     conn.execute("lock table pgbaton.job_history in exclusive mode")
 
 
+def block_schedules(conn) -> None:
+    """Blocks every call that declares or runs a schedule."""
+    conn.execute("lock table pgbaton.schedule")
+
+
 def block_heartbeats(conn) -> None:
     """Blocks every call that writes or reads the heartbeat of a worker."""
     conn.execute("lock table pgbaton.worker")

@@ -172,3 +172,8 @@ def test_a_worker_names_its_busy_key(dsn, client, caplog, monkeypatch):
     worker.run(burst=True)
     assert len(events(caplog, "busy keys")) == 1
     assert events(caplog, "at capacity") == []
+
+
+def test_advice_about_the_load_is_repeated_after_a_while(monkeypatch):
+    monkeypatch.setattr("pgbaton._runtime.timing.WARNING_INTERVAL", 30)
+    assert len(warnings_after(monkeypatch)) == len(key_warnings(monkeypatch)) == 2

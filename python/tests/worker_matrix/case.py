@@ -5,6 +5,7 @@ from __future__ import annotations
 import fcntl
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -12,6 +13,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -30,6 +32,7 @@ DUE = datetime(2020, 1, 1, tzinfo=UTC)
 PATIENCE, MOST_PATIENCE = 90, 300
 """Seconds after which a wait fails: without a new line in the log, and in any case."""
 WORKING = {"answer": "ok", "seconds": 0.001, "bad_key": None, "trap": None}
+OF_A_TIMER = re.compile("run_maintenance|declare_schedule|scheduled_jobs|report_leftovers")
 
 
 class Case:
@@ -38,6 +41,7 @@ class Case:
         self.log = Log(folder)
         self.jobs: set[int] = set()
         self.bad_jobs: set[int] = set()
+        self.periodic_runs_at_the_end = 0
         self._run_at: dict[int, float] = {}
         self._workers: dict[str, subprocess.Popen] = {}
         self._stopped: set[str] = set()
@@ -258,16 +262,41 @@ class Case:
     # The end
 
     def finish(self) -> Evidence:
-        """Lets the remaining workers do all jobs, show their mode, and stop."""
+        """Lets the remaining workers do all jobs. The oldest must then be back to normal: it shows
+        its mode again, and has its usual connections."""
+        self.log.read()
+        earlier = len(self.log.calls)
         self._until_jobs_end()
+        alive = [name for name in sorted(self._workers) if self._workers[name].poll() is None]
+        for name in alive[1:]:
+            self.stop(name)
         self.send_lone_job()
-        for sign, is_shown in self.mode.signs.items():
-            self.under_backlog_until(sign, lambda shows=is_shown: any(map(shows, self.calls())))
+        self.note("settled", worker=alive[0])
+
+        def is_shown(shows: Callable[[Call], bool]) -> bool:
+            return any(shows(call) for call in self.calls()[earlier:] if call.worker == alive[0])
+
+        for sign, shows in self.mode.signs.items():
+            self.under_backlog_until(f"{sign}, after the event", partial(is_shown, shows))
+        runs = len(self.log.notes("export")) + self.periodic_runs_at_the_end
+        self.until("further periodic runs", lambda: len(self.log.notes("export")) >= runs)
         self._until_jobs_end()
-        for name, process in self._workers.items():
-            if process.poll() is None:
-                self.stop(name)
+        self.until("the worker to close its spare connections", self._has_usual_connections)
+        self.stop(alive[0])
         return self.evidence()
+
+    def last_statements(self) -> list[str]:
+        """Of each connection that the workers have open."""
+        query = """
+            select query from pg_stat_activity
+            where datname = current_database() and application_name like 'pgbaton%'
+        """
+        return [statement for (statement,) in self.conn.execute(query)]
+
+    def _has_usual_connections(self) -> bool:
+        """One for calls and one to listen. A busy machine may keep timers on a third."""
+        statements = self.last_statements()
+        return len(statements) <= 2 + any(map(OF_A_TIMER.search, statements))
 
     def _until_jobs_end(self) -> None:
         live = "select from pgbaton.live_jobs where queue = 'orders' and state <> 'failed' limit 1"

@@ -12,10 +12,12 @@ from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
 
+import psycopg
+from internals import block_schedules
 from outages import outage
 
 from worker_matrix.case import DUE, KEYS, Case
-from worker_matrix.judge import SLACK
+from worker_matrix.judge import MOST_LOGINS, SLACK
 from worker_matrix.modes import LIST_SIZE, MAX_WAIT, PLAIN, Mode
 
 LONG = 13
@@ -116,6 +118,41 @@ def database_outage(case):
     case.client.run_maintenance()
     case.send_lone_job()
     case.resume("first")
+
+
+def stall_a_declaration(case: Case, meanwhile: Callable[[], object]) -> None:
+    waiting = "select from pg_locks where pg_backend_pid() = any(pg_blocking_pids(pid))"
+    with psycopg.connect(case.dsn, application_name="matrix") as holder:
+        block_schedules(holder)
+        case.until("a call to wait", lambda: holder.execute(waiting).rowcount)
+        meanwhile()
+
+
+def start_with_a_periodic_task(case: Case) -> None:
+    case.client.create_queue("exports")
+    case.start("first", periodic_task={"rows": 1, "seconds": 1}, maintenance=False)
+    case.until("a run of the periodic task", lambda: case.log.notes("export"))
+
+
+@event("claiming_ahead", applies_to=changes_claims)
+def slow_moment_of_the_database(case):
+    start_with_a_periodic_task(case)
+    case.enqueue(each=2)
+    stall_a_declaration(case, partial(time.sleep, SLACK))
+    case.periodic_runs_at_the_end = 2 * MOST_LOGINS
+
+
+@event("plain", applies_to=lambda mode: mode is PLAIN, lease=24)
+def stall_until_a_lease_needs_the_spare_connection(case):
+    """Unless a busy machine has moved the timers aside before; then the usual connection renews."""
+
+    def has_renewed() -> bool:
+        return any("extend_leases" in statement for statement in case.last_statements())
+
+    start_with_a_periodic_task(case)
+    case.strike("wait")
+    stall_a_declaration(case, partial(case.until, "a renewal", has_renewed))
+    case.open_gate()
 
 
 # Kills

@@ -15,6 +15,8 @@ from worker_matrix.modes import Mode
 
 SLACK = 3.0
 """Seconds that a busy machine may put between a claim and its call."""
+MOST_LOGINS = 6
+"""After an event: to reconnect, and for the timers that a busy machine makes slow."""
 
 
 @dataclass
@@ -165,6 +167,13 @@ def a_job_starts_while_a_flood_continues(seen: Evidence) -> Iterator[str]:
             yield f"{count} jobs started before that of {note['key']}, and {most} may"
 
 
+def a_worker_keeps_its_connections_after_the_event(seen: Evidence) -> Iterator[str]:
+    for settled in seen.log.notes("settled"):
+        logins = seen.log.notes("login", worker=settled["worker"])
+        if (count := sum(login["line"] > settled["line"] for login in logins)) > MOST_LOGINS:
+            yield f"it opened {count} connections, and may open {MOST_LOGINS}"
+
+
 RULES = (
     every_job_arrives_and_only_bad_ones_fail,
     only_a_crash_repeats_jobs,
@@ -176,6 +185,7 @@ RULES = (
     nothing_starts_during_a_pause,
     a_list_keeps_to_its_options,
     a_job_starts_while_a_flood_continues,
+    a_worker_keeps_its_connections_after_the_event,
 )
 
 

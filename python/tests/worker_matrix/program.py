@@ -7,6 +7,7 @@ import faulthandler
 import json
 import os
 import signal
+import threading
 import time
 from datetime import timedelta
 from pathlib import Path
@@ -63,8 +64,10 @@ def add_chores(worker: Worker) -> None:
         chore(job)
 
 
-def add_periodic_task(worker: Worker, rows: int, error: str | None = None) -> None:
-    every = Schedule(timedelta(seconds=2), arguments={"rows": rows})
+def add_periodic_task(
+    worker: Worker, rows: int, error: str | None = None, seconds: int = 2
+) -> None:
+    every = Schedule(timedelta(seconds=seconds), arguments={"rows": rows})
 
     @task("exports", name="export", key=lambda: "export", schedule=every)
     def export(rows: int) -> None:
@@ -79,11 +82,18 @@ def resident_memory() -> int:
     return int(Path("/proc/self/statm").read_text().split()[1]) * os.sysconf("SC_PAGESIZE")
 
 
+def dsn() -> str:
+    """Called for each new connection. A busy machine causes probes, which have their own thread."""
+    if threading.current_thread().name != "pgbaton":
+        write(FOLDER, "login", worker=NAME)
+    return SETUP["dsn"]
+
+
 def main() -> None:
     options = {**MODE.options, **SETUP["options"]}
     if headroom := options.pop("memory_headroom", None):
         options["max_memory"] = resident_memory() + headroom
-    worker = Worker(SETUP["dsn"], worker_id=NAME, **options)
+    worker = Worker(dsn, worker_id=NAME, **options)
     for index, handler in enumerate(MODE.handlers if SETUP["has_orders"] else ()):
         add_handler(worker, str(index), handler)
     if SETUP["has_errands"]:

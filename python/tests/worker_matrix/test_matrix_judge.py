@@ -15,6 +15,8 @@ KILL = {"what": "killed", "worker": "first"}
 PAUSE = {"what": "paused", "at": 0, "keys": None}
 RESUME = {"what": "resuming", "at": 100}
 IN_LINE = {"what": "first in line", "key": "late"}
+SETTLED = {"what": "settled", "worker": "first"}
+LOGINS = [{"what": "login", "worker": "first"}] * judge.MOST_LOGINS
 MOST_AHEAD = MODES["plain"].most_starts_ahead
 
 
@@ -97,6 +99,9 @@ FAULTS = {
         {"lines": [IN_LINE, *flood(MOST_AHEAD), *chores(1), *chores(1, "late")]},
         {"lines": [IN_LINE, *chores(MOST_AHEAD + 1)]},
     ],
+    judge.a_worker_keeps_its_connections_after_the_event: [
+        {"lines": [SETTLED, *LOGINS, LOGINS[0]]}
+    ],
 }
 
 
@@ -112,6 +117,7 @@ def test_a_rule_notices_its_faults(rule):
     [
         {"lines": [*call(1, is_accepted=False), *calls(1, 2)], "attempts": {1: 2}},
         {"lines": repeated_by_a_crash(4)},
+        {"lines": [*LOGINS, SETTLED, *LOGINS]},
         {"lines": repeated_by_a_crash(5), "mode": "claiming_ahead"},
         {"lines": REWIND, "mode": "key_batches"},
         {"lines": [PAUSE, *call(1, at=3.5), RESUME], "mode": "key_batches"},

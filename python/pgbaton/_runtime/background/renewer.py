@@ -50,6 +50,8 @@ class Renewer:
         self._leases = RenewalSchedule[Lease]()
         """Without those that are being renewed."""
         self._alarm = Alarm(self._renew_due)
+        self._calls = 0
+        """Renewals in progress. The spare connection stays open while one of them is stuck."""
 
     async def hold(self, slots: Sequence[Slot], sent_at: float) -> None:
         """Tracks the leases of a claim. Those of a slow claim are renewed before this returns."""
@@ -129,12 +131,17 @@ class Renewer:
                 lease.since = sent_at
                 over.set()
 
+        self._calls += 1
         try:
             await database.retrying(call, until=over, max_delay=min(10.0, lease.seconds / 10))
         except psycopg.Error as error:
             if not over.is_set():
                 message = f"could not extend a lease: {describe(error)}"
                 self._context.log.worker(logging.ERROR, "not extended", message)
+        finally:
+            self._calls -= 1
+        if not self._calls and self.spare.is_open:
+            await self.spare.disconnect()
 
     def _expire(self, slot: Slot) -> None:
         if slot.runs:

@@ -13,7 +13,7 @@ from pgbaton._client.aio.client import AsyncClient
 from pgbaton._client.maintenance import CATCH_UP, seconds_to_next_call
 from pgbaton._connection.transient import is_transient
 from pgbaton._connection.waiting import wait_for_event
-from pgbaton._runtime import timing
+from pgbaton._runtime.background.timer_connections import TimerConnection
 from pgbaton._runtime.handlers.hooks import Timer
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.log import log
@@ -24,29 +24,26 @@ MINUTE = 60.0
 async def start_timers(context: Context) -> None:
     """A burst runs maintenance before its first claim, so that due schedules have their jobs."""
     database, settings = context.database, context.settings
+    group = partial(TimerConnection, database, context.timer_database, set[TimerConnection]())
+    of_tasks = group(is_rare=False)
     for timer in context.app.hooks.timers:
         seconds = await database.retrying(partial(timer, database.client))
-        context.spawn(_repeat(context, timer, seconds))
+        context.spawn(_repeat(context, of_tasks, timer, seconds))
     if settings.maintenance:
         seconds = random.uniform(0, 2)  # noqa: S311
         if settings.burst:
             seconds = await database.retrying(partial(_run_due_schedules, context))
-        context.spawn(_repeat(context, maintain, seconds))
+        context.spawn(_repeat(context, group(is_rare=True), maintain, seconds))
 
 
-async def _repeat(context: Context, timer: Timer, seconds: float) -> None:
-    database = context.database
+async def _repeat(context: Context, pool: TimerConnection, timer: Timer, seconds: float) -> None:
     while not await wait_for_event(context.lifecycle.stopping, seconds):
-        began = time.monotonic()
         try:
-            seconds = await database.retrying(partial(timer, database.client))
+            seconds = await pool.database.retrying(partial(timer, pool.client))
         except Exception:
             log.exception("the timer %r failed", timer, extra={"pgbaton_event": "timer"})
             seconds = MINUTE
-        if database is context.timer_database:
-            await database.disconnect()
-        elif time.monotonic() - began > timing.SLOW_TIMER:
-            database = context.timer_database
+        await pool.close_unneeded()
 
 
 async def maintain(client: AsyncClient) -> float:

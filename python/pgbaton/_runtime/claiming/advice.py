@@ -1,16 +1,22 @@
-"""Warnings about configurations that work, but probably not as intended. Each is logged once."""
+"""Warnings about configurations that work, but probably not as intended.
+
+Those about a queue are logged once, and those about the load once in `WARNING_INTERVAL`.
+"""
 
 from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
+from math import inf
 
 import psycopg
 
 from pgbaton._client import ignored_keys, ignored_tenants
+from pgbaton._connection.transient import is_transient
+from pgbaton._runtime import timing
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.shared.context import Context
 from pgbaton.models import ClaimedJob, Exchange, elapsed
@@ -27,6 +33,16 @@ MIN_CLAIMING = 0.25
 """The share of the time that the claims for busy keys must take."""
 MIN_WAIT = 1.0
 """Seconds that the jobs of a key must have waited for the key to count as behind."""
+
+
+@contextmanager
+def _asking(asked: set[str], queue: str) -> Iterator[None]:
+    """Advice must not stop a worker. After a transient error, a later claim asks again."""
+    try:
+        yield
+    except psycopg.Error as error:
+        if is_transient(error):
+            asked.discard(queue)
 
 
 class KeyAdvice:
@@ -47,7 +63,7 @@ class KeyAdvice:
                 self._context.spawn(self._ask(job.queue))
 
     async def _ask(self, queue: str) -> None:
-        with suppress(psycopg.Error):  # advice must not stop a worker
+        with _asking(self._asked, queue):
             if await self._context.database.client.ignores_keys(queue):
                 message = f"found that {ignored_keys.warning(queue)}"
                 self._context.log.worker(logging.WARNING, "ignored keys", message)
@@ -67,7 +83,7 @@ class TenantAdvice:
                 self._context.spawn(self._ask(job.queue))
 
     async def _ask(self, queue: str) -> None:
-        with suppress(psycopg.Error):  # advice must not stop a worker
+        with _asking(self._asked, queue):
             if (await self._context.database.client.get_tenant_mode(queue)).ignores_tenants:
                 message = f"found that {ignored_tenants.warning(queue)}"
                 self._context.log.worker(logging.WARNING, "ignored tenants", message)
@@ -96,7 +112,7 @@ class CapacityAdvice:
         self._ended: Sequence[Run] = ()
         # The CPU time of other processes is unknown.
         kinds = {one.kind for queue in queues for one in context.handlers.of_queue(queue)}
-        self._is_over = "process" in kinds
+        self._watch_from = inf if "process" in kinds else -inf
 
     def note_ended(self, runs: Sequence[Run]) -> None:
         self._ended = runs
@@ -108,7 +124,7 @@ class CapacityAdvice:
     def note_claim(self, exchange: Exchange, free: int, sent_at: float) -> None:
         if len(exchange.key_batches) < free or self._has_only_successors(exchange):
             self._period = None
-        elif exchange.jobs and not self._is_over:
+        elif exchange.jobs and sent_at >= self._watch_from:
             self._note_full_claim(exchange, free, sent_at)
         self._ended = ()
 
@@ -141,12 +157,12 @@ class CapacityAdvice:
         if period is None:
             return
         seconds, capacity = now - period.start, self._context.settings.capacity
-        self._is_over = (
+        if (
             new.first_wait - period.first_wait >= MIN_GROWTH * seconds
             and self._idle_share(period, now) <= MAX_IDLE
             and new.cpu - period.cpu <= MAX_CPU * seconds
-        )
-        if self._is_over:
+        ):
+            self._period, self._watch_from = None, now + timing.WARNING_INTERVAL
             is_own = self._queues[0] in self._context.settings.queue_capacity
             message = (
                 f"is falling behind: all its {capacity} slots hold handlers that mostly wait, and"
@@ -161,14 +177,14 @@ class BusyKeyAdvice:
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        self._is_over = context.settings.key_batch_size > 1
+        self._watch_from = inf if context.settings.key_batch_size > 1 else -inf
         self._since: float | None = None
         self._in_claims = self._in_handlers = 0.0
 
     def note_claim(
         self, ended: Sequence[Run], exchange: Exchange, free: int, sent_at: float
     ) -> None:
-        if self._is_over:
+        if sent_at < self._watch_from:
             return
         jobs = exchange.jobs
         has_drained = ended and not exchange.exclusive and self._context.slots.is_idle
@@ -197,7 +213,7 @@ class BusyKeyAdvice:
             return
         self._since, wait = None, _seconds_waited(job)
         if wait >= MIN_WAIT and self._in_claims > max(self._in_handlers, MIN_CLAIMING * seconds):
-            self._is_over = True
+            self._watch_from = now + timing.WARNING_INTERVAL
             message = (
                 f"is held up by a few busy keys of queue {job.queue}: each of their jobs needs a"
                 f" round trip to the database, and they start after {wait:.0f} s. In a FIFO queue,"

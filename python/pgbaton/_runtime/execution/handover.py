@@ -27,7 +27,8 @@ class Handover:
         self._loop = asyncio.get_running_loop()
         self._calls: dict[Run, tuple[Sequence[Slot], float]] = {}
         self._patience = timing.LOOP_PATIENCE
-        self._is_watching = self._has_warned = False
+        self._is_watching = False
+        self._warn_from = 0.0
 
     def offer(self, run: Run, slots: Sequence[Slot]) -> None:
         """From any thread, before the call is passed to the loop."""
@@ -78,8 +79,8 @@ class Handover:
         self.is_blocked = True
         self._patience *= 2  # or a loop that is blocked most of the time would never start a job
         post(self._context.app.loop, post, self._loop, self._note_running)
-        if not self._has_warned:
-            self._has_warned = True
+        if (now := time.monotonic()) >= self._warn_from:
+            self._warn_from = now + timing.WARNING_INTERVAL
             message = (
                 "has a blocked event loop, and takes no jobs for async handlers until it runs"
                 " again. Move blocking calls to a thread, or to a handler that is not async"

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from math import inf
 from queue import SimpleQueue
 from threading import Lock, Thread
 
 from pgbaton._connection.waiting import wait_for_event
+from pgbaton._runtime import timing
 
 log = logging.getLogger("pgbaton.worker")
 
@@ -22,15 +25,18 @@ class Threads:
 
     Args:
         at_end: what each calls when it ends.
+        most_idle: how many may wait for work. Further ones, from a peak of failure hooks, end.
     """
 
-    def __init__(self, at_end: Sequence[Callable[[], object]] = ()) -> None:
+    def __init__(self, at_end: Sequence[Callable[[], object]] = (), most_idle: float = inf) -> None:
         self._at_end = at_end
+        self._most_idle = most_idle
         self._waiting: SimpleQueue[Work | None] = SimpleQueue()
         self._lock = Lock()
         self._idle = 0
         self._count = 0
-        self._is_short = False
+        self._ending = 0
+        self._warn_from = 0.0
         self._loop = asyncio.get_running_loop()
         self._has_ended = asyncio.Event()
 
@@ -55,9 +61,9 @@ class Threads:
                 if self._count == 0:
                     raise
                 self._idle -= 1  # the next free thread will take this work
-            if not self._is_short:
+            if (now := time.monotonic()) >= self._warn_from:
+                self._warn_from = now + timing.WARNING_INTERVAL
                 log.warning("jobs are waiting for one of %d threads: %s", number - 1, error)
-            self._is_short = True
 
     def close(self) -> None:
         """Ends the threads that are idle; the others end when their work does."""
@@ -66,7 +72,7 @@ class Threads:
 
     async def ended(self, seconds: float) -> None:
         """Waits until those that were idle have ended."""
-        while self._idle and await wait_for_event(self._has_ended, seconds):
+        while (self._idle or self._ending) and await wait_for_event(self._has_ended, seconds):
             self._has_ended.clear()
 
     def _serve(self) -> None:
@@ -77,7 +83,7 @@ class Threads:
             except Exception:
                 log.exception("%r failed at the end of a thread", call)
         with self._lock:
-            self._idle -= 1
+            self._ending -= 1
         with suppress(RuntimeError):  # the loop is closed, so nothing is waiting
             self._loop.call_soon_threadsafe(self._has_ended.set)
 
@@ -85,5 +91,14 @@ class Threads:
         while (work := self._waiting.get()) is not None:
             done = work()
             with self._lock:
-                self._idle += 1
+                if is_surplus := self._idle >= self._most_idle:
+                    self._count -= 1
+                    self._ending += 1
+                else:
+                    self._idle += 1
             done()
+            if is_surplus:
+                return
+        with self._lock:
+            self._ending += 1
+            self._idle -= 1

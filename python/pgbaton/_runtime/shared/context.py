@@ -33,10 +33,10 @@ class Context:
         self.log = EventLog(settings.worker_id)
         self.database = Database(settings, self.log)
         self.timer_database = Database(settings, self.log)
-        """Connected only during the calls of timers that have been slow."""
+        """Connected only while timers are slow."""
         self.slots = Slots(settings)
         self.pauses = Pauses()
-        self.threads = Threads(app.hooks.at_thread_end)
+        self.threads = Threads(app.hooks.at_thread_end, most_idle=2 * settings.capacity)
         self.wake = lifecycle.add_fetcher()
         """Set when there may be something to report or to claim."""
         self.tasks: set[asyncio.Task[Any]] = set()
