@@ -83,3 +83,9 @@ def test_other_signs_of_a_failed_allocation():
     circular = ValueError("no such street")
     circular.__cause__ = circular
     assert not is_out_of_memory(circular)
+
+
+def test_the_second_start_counts_against_a_rate(run, client):
+    client.set_queue_limits("mail", rate_count=2, rate_interval="1 hour")
+    jobs, calls = run({"keep": 2500}, {"use": 2500})
+    assert (calls, jobs[1].attempt, jobs[1].finished_at) == ([1, 1], 0, None)

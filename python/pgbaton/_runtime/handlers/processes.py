@@ -10,6 +10,7 @@ import pickle
 import resource
 import signal
 import time
+from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import copy_context
@@ -25,6 +26,7 @@ from pgbaton._runtime.jobs.run import CURRENT, FIELDS, Handler, Run, RunningJob
 from pgbaton._runtime.outcomes import (
     Failed,
     Outcome,
+    Released,
     Stopped,
     log,
     of_error,
@@ -156,6 +158,8 @@ class Processes:
 
     def __init__(self, max_memory: int | None) -> None:
         self._max_memory = max_memory
+        self._released: deque[int] = deque(maxlen=1000)
+        """The jobs that wait for a fresh process. Other workers may have taken some."""
         self._lock = Lock()
         self._idle: list[Child] = []
         self._all: set[Child] = set()
@@ -166,10 +170,11 @@ class Processes:
         """Runs a job in a process and waits for its outcome.
 
         Only a fresh process shows that a job exceeds its memory_limit. In any other, earlier jobs
-        may have left too little, so the handler is called once more within the same attempt.
+        may have left too little, so the job is released, and gets a fresh one when it comes back.
+        A second call without a claim would evade rate limits and pauses.
         """
         limit = run.handler.memory_limit
-        child = self._take(limit)
+        child = self._start() if self._needs_fresh(run.job.id) else self._take(limit)
         may_repeat = limit is not None and not child.is_fresh
         outcome = self._run_in(child, run)
         if may_repeat and child.is_exhausted and not (run.cancel_reason or self._is_closed):
@@ -180,8 +185,26 @@ class Processes:
                 run.job.queue,
                 extra={"pgbaton_event": "new process", "job_id": run.job.id},
             )
-            return self._run_in(self._start(), run)
+            with self._lock:
+                self._released.append(run.job.id)
+            return Released()
         return outcome
+
+    def _needs_fresh(self, job_id: int) -> bool:
+        """If so, it takes the place of an idle process."""
+        with self._lock:
+            if job_id not in self._released:
+                return False
+            self._released.remove(job_id)
+            if self._idle:
+                self._retire(self._idle.pop(0))
+            return True
+
+    def _retire(self, child: Child) -> None:
+        """Call it with the lock held."""
+        self._all.discard(child)
+        if not (child.is_alive and self._dismiss(child)):
+            child.close()
 
     def _run_in(self, child: Child, run: Run) -> Outcome:
         run.interrupt = child.kill
@@ -240,9 +263,7 @@ class Processes:
                 child = self._idle.pop()
                 if child.is_alive and (limit is None or child.has_room(limit)):
                     return child
-                self._all.discard(child)
-                if not (child.is_alive and self._dismiss(child)):
-                    child.close()
+                self._retire(child)
         return self._start()
 
     def _start(self) -> Child:
