@@ -19,6 +19,7 @@ DAY = 86400
 YEAR = 360 * DAY
 """As PostgreSQL compares intervals."""
 LONGEST = 100 * YEAR
+PASSED_DELAY = timedelta(seconds=timing.PASSED_DELAY)
 FORMS = "a timedelta, an aware datetime, a Retry-After header, or text as '90 seconds'"
 
 UNITS = {
@@ -67,16 +68,14 @@ def seconds_of(delay: Delay) -> float:
     return found
 
 
-def snooze_interval(delay: Delay) -> Interval:
-    """What to send for a Snooze. It is never so short that the worker spins."""
-    if seconds_of(delay) < timing.SHORTEST_SNOOZE:
-        return timedelta(seconds=timing.PASSED_DELAY)
-    return _interval(delay)
+def snooze_interval(delay: Delay) -> Interval | None:
+    """What to send for a Snooze; None if it is so short that the worker would spin."""
+    return None if seconds_of(delay) < timing.SHORTEST_SNOOZE else _interval(delay)
 
 
 def retry_interval(delay: Delay) -> Interval:
     """What to send for a Retry. Zero means at once, since attempts bound the repetitions."""
-    return timedelta(seconds=timing.PASSED_DELAY) if seconds_of(delay) < 0 else _interval(delay)
+    return PASSED_DELAY if seconds_of(delay) < 0 else _interval(delay)
 
 
 def _interval(delay: Delay) -> Interval:

@@ -22,7 +22,7 @@ from typing import Any, Literal, TypeAlias, TypeGuard
 
 from pgbaton._client.tracing import type_name
 from pgbaton._runtime import timing
-from pgbaton._runtime.delays import Delay, retry_interval, seconds_of, snooze_interval
+from pgbaton._runtime.delays import PASSED_DELAY, Delay, retry_interval, seconds_of, snooze_interval
 from pgbaton._runtime.frames import location_of, report_of
 from pgbaton._serde.arguments import (
     Interval,
@@ -99,7 +99,7 @@ class Snooze(Exception):
     Args:
         delay (timedelta | datetime | str): when it is claimable again: a duration, an aware
             datetime, or the text of a Retry-After header. A time that has passed, or is less than
-            10 ms away, means a quarter of a second.
+            10 ms away, means 10 ms, and a quarter of a second if the job keeps asking for that.
         pause (str): "tenant" or "queue": the other jobs of its tenant or queue wait as well, for up
             to an hour. Use it after a status 429. Default: only this job waits.
 
@@ -179,6 +179,8 @@ class Released:
     run_in: Interval = timedelta(0)
     pause: Literal["tenant", "queue"] | None = field(default=None, kw_only=True)
     """What else waits for that long."""
+    is_immediate: bool = field(default=False, kw_only=True)
+    """The handler asked for no wait, and `run_in` only keeps the worker from spinning."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -225,7 +227,10 @@ def _ruled(error: BaseException, ruling: Ruling | None) -> Failed | Released:
     retry_in = None
     try:
         if isinstance(ruling, Snooze):
-            return Released(snooze_interval(ruling.delay), pause=ruling._pause)
+            run_in = snooze_interval(ruling.delay)
+            if run_in is None:
+                return Released(PASSED_DELAY, pause=ruling._pause, is_immediate=True)
+            return Released(run_in, pause=ruling._pause)
         if isinstance(ruling, Retry) and ruling.after is not None:
             retry_in = retry_interval(ruling.after)
     except (TypeError, ValueError) as refusal:  # the delay was assigned after `__init__`
@@ -256,10 +261,12 @@ def is_plain_retry(error: BaseException | None) -> bool:
 def _of_members(group: BaseExceptionGroup[Any], rules: Rules) -> Iterator[Failed | Released]:
     """The outcome of each member that did not merely stop.
 
-    A rule for the group's own type decides for all. One for every exception applies to each.
+    A rule that matches the group decides for all. One for every exception does so only if no
+    member is a ruling or has a rule of its own; otherwise it applies to each.
     """
     own = {kind: rule for kind, rule in rules.items() if kind not in (Exception, BaseException)}
-    if isinstance(ruling := ruling_of(group, own), Ruling):
+    has_own = any(isinstance(one, (Retry, Fail, Snooze, *own)) for one in members_of(group))
+    if isinstance(ruling := ruling_of(group, own if has_own else rules), Ruling):
         causes = [one for one in members_of(group) if not isinstance(one, STOPS)]
         yield from (_ruled(cause, ruling) for cause in causes or [group])
         return
@@ -279,7 +286,10 @@ def _combined(group: BaseException, outcomes: list[Failed | Released]) -> Outcom
     if not failures:
         pauses = [one.pause for one in snoozes if one.pause]
         pause = "queue" if "queue" in pauses else next(iter(pauses), None)
-        return Released(max(waits, key=seconds_of), pause=pause) if snoozes else Stopped()
+        if not snoozes:
+            return Stopped()
+        longest = max(snoozes, key=lambda one: (not one.is_immediate, seconds_of(one.run_in)))
+        return replace(longest, pause=pause)
     failures.sort(key=lambda one: (not one.is_permanent, one.is_requested, one.message))
     first = failures[0]
     if any(one.retry_in is None for one in failures):  # "at once" must not switch off the backoff

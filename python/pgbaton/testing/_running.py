@@ -203,6 +203,8 @@ class Running:
                     raise Undo
         except Undo:
             pass
+        if isinstance(outcome, Released) and outcome.is_immediate:  # `limit` ends a spin
+            return Released(pause=outcome.pause)
         return outcome
 
     async def _outcome(self, run: Run) -> Outcome:

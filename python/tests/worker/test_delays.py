@@ -13,9 +13,12 @@ from workers import running, wait_until
 from pgbaton import Retry, Snooze, Worker
 from pgbaton._runtime.delays import LONGEST, UNITS, seconds_of
 from pgbaton._runtime.outcomes import of_error
+from pgbaton._runtime.reporting.snoozes import ImmediateSnoozes
+from pgbaton.testing import run_jobs
 
 HOUR = timedelta(hours=1)
 FLOOR = timedelta(seconds=0.25)
+QUICK = timedelta(milliseconds=10)
 PASSED = [
     timedelta(seconds=-0.2),
     timedelta.min,
@@ -36,7 +39,9 @@ POINTS = {
 
 @pytest.mark.parametrize("delay", [*PASSED, *ZERO, timedelta(microseconds=1)], ids=str)
 def test_a_snooze_is_never_immediate(delay):
-    assert of_error(Snooze(delay)).run_in == FLOOR
+    snoozes, outcome = ImmediateSnoozes(), of_error(Snooze(delay))
+    waits = [snoozes.paced(job_id, outcome).run_in for job_id in (1, 1, 1, 1, 1, 2)]
+    assert waits == [QUICK, QUICK, QUICK, FLOOR, FLOOR, QUICK]
 
 
 def test_a_retry_is_immediate_only_for_zero():
@@ -139,13 +144,28 @@ def test_snoozes_without_a_wait_are_counted_and_use_no_attempt(dsn, client, dela
     worker, claims = Worker(dsn), []
 
     @worker.handler("orders")
-    def refused_twice(job):
+    def refused(job):
         claims.append(job.claimed_at)
-        if len(claims) < 3:
+        if len(claims) < 6:
             raise Snooze(delay, pause=pause)
 
     with running(worker):
         wait_until(lambda: client.get_job(job_id).state in ("completed", "failed"))
     job = client.get_job(job_id)
-    assert (job.state, job.attempt, job.snooze_count) == ("completed", 1, 2)
-    assert claims[2] - claims[0] >= 2 * FLOOR
+    assert (job.state, job.attempt, job.snooze_count) == ("completed", 1, 5)
+    assert claims[5] - claims[3] >= 2 * FLOOR
+
+
+@pytest.mark.parametrize("pause", [None, "queue"])
+@pytest.mark.parametrize("how", ["burst", "run_jobs"])
+def test_a_burst_and_a_test_stay_for_a_snooze_of_zero(dsn, client, how, pause):
+    job_id = client.enqueue_job("mail", max_attempts=1)
+    worker, answers = Worker(dsn), [None, timedelta(0), PASSED[0]]
+
+    @worker.handler("mail")
+    def refused_twice(job):
+        if (delay := answers.pop()) is not None:
+            raise Snooze(delay, pause=pause)
+
+    worker.run(burst=True) if how == "burst" else run_jobs(client, worker)
+    assert client.get_job(job_id).state == "completed"

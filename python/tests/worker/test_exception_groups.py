@@ -72,6 +72,11 @@ def test_a_rule_for_every_exception_applies_to_each_member():
     assert meaning(ConnectionError(), KeyError(), rules=rules) == ("KeyError", True, None, False)
 
 
+def test_a_rule_for_every_exception_gets_a_group_that_no_other_rule_explains():
+    rules = {Exception: lambda error: Fail() if error.subgroup(KeyError) else Retry(), **RULES}
+    assert meaning(KeyError(), OSError(), rules=rules)[1] is True
+
+
 @pytest.mark.parametrize("kind", [ExceptionGroup, BaseExceptionGroup])
 def test_a_rule_for_groups_decides_for_all_members(kind):
     assert meaning(ConnectionError(), rules={kind: Fail(), **RULES})[:2] == (

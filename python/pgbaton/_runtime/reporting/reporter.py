@@ -10,8 +10,17 @@ import psycopg
 
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.jobs.slots import Slot
-from pgbaton._runtime.outcomes import NO_RESULT, Completed, Failed, Outcome, Unstarted, with_cause
+from pgbaton._runtime.outcomes import (
+    NO_RESULT,
+    Completed,
+    Failed,
+    Outcome,
+    Released,
+    Unstarted,
+    with_cause,
+)
 from pgbaton._runtime.reporting.failures import FailureHooks
+from pgbaton._runtime.reporting.snoozes import ImmediateSnoozes
 from pgbaton._runtime.reporting.translation import count_of, failure_instead, report_of
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.log import log
@@ -34,8 +43,11 @@ class Reporter:
         self._context = context
         self._database = context.database
         self._failure_hooks = failure_hooks
+        self._snoozes = ImmediateSnoozes()
 
     def add(self, slot: Slot, run: Run, outcome: Outcome) -> None:
+        if type(outcome) is Released and outcome.is_immediate:
+            outcome = self._snoozes.paced(run.job.id, outcome)
         slot.unreported.add(run)
         self.pending.append((slot, run, outcome))
 
