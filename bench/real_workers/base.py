@@ -20,6 +20,8 @@ class Backlog(NamedTuple):
 
     jobs: int
     keys: int = 0
+    warm_up: int = 0  # with a rate, the first jobs, whose waits are left out
+    producers: int = 1  # with a rate, the connections that take turns
     singly: bool = False  # enqueued job by job; only pgbaton stores those differently
     zipf: float = 0  # the exponent, if the keys are drawn from a Zipf distribution
     rate: int = 0  # jobs a second, if all but the first arrive while the worker runs

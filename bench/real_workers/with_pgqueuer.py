@@ -4,18 +4,23 @@ from __future__ import annotations
 
 import asyncio
 import json
+from datetime import timedelta
 from importlib.metadata import version
 from typing import Any
 
 import asyncpg
 import uvloop
 from pgqueuer import PgQueuer
+from pgqueuer.adapters.persistence.qb import QueryQueueBuilder
 from pgqueuer.db import AsyncpgDriver
 from pgqueuer.queries import Queries
+from psycopg import RawCursor
 from psycopg.conninfo import conninfo_to_dict
 
 from .base import QUEUE, Backlog, Calls, Connection, System, Trial, numbers
 from .meter import Meter
+
+ENQUEUE = QueryQueueBuilder().build_enqueue_query().encode()
 
 
 class PgQueuerSystem(System):
@@ -24,6 +29,11 @@ class PgQueuerSystem(System):
 
     def fill(self, dsn: str, backlog: Backlog) -> None:
         asyncio.run(fill(dsn, backlog))
+
+    def enqueue(self, conn: Connection, number: int, key: str | None) -> None:
+        payload = json.dumps({"i": number}).encode()
+        with RawCursor(conn) as cursor:
+            cursor.execute(ENQUEUE, [[0], [QUEUE], [payload], [timedelta()], [None], [None]])
 
     def work(self, trial: Trial) -> Calls:
         options = dict(trial.cell.options)
