@@ -65,8 +65,10 @@ declare
         ) as h on true;
     v_first bigint;  -- the position of the first turn that was served
     v_served text[] := '{}';
-    v_is_admitted boolean;  -- by the limits of the queue
+    v_is_admitted boolean := false;  -- by the limits of the queue
+    v_limited_ids integer[];  -- limited_ids, if the queue has limits other than those of its tenants
     v_is_busy boolean;  -- another claim is starting the jobs of this limited tenant
+    v_at timestamptz;  -- when the tenant's limits are read; null if there is no need
     v_tenant record;
     v_capacity bigint;
     v_usage pgbaton.tenant_usage;
@@ -96,19 +98,24 @@ begin
             end if;
             continue when v_turn.tenant is null or v_turn.tenant = any (v_served);
 
-            -- 1. How many jobs the tenant may start.
+            -- 1. The tenant's lanes, and how many jobs it may start.
             v_capacity := case when v_turn.is_paused then 0 end;
             v_usage := null;
+            v_at := null;
             v_is_busy := false;
             if v_is_limited and not v_turn.is_paused then
                 if v_turn.is_only_lane and v_turn.head is null then
                     v_capacity := 0;
                 else
                     -- No tenant loses its turn because the queue is full. From here on, no limit can change.
-                    v_is_admitted := coalesce(v_is_admitted, (
-                        pgbaton._acquire_permits(queue_id, 1, 0, free, batch_size + 1, null)
-                    ).admitted > 0);
-                    exit scan when not v_is_admitted;
+                    if not v_is_admitted then
+                        exit scan when (
+                            pgbaton._acquire_permits(queue_id, 1, 0, free, batch_size + 1, null)
+                        ).admitted = 0;
+                        v_is_admitted := true;
+                        select limited_ids into v_limited_ids from pgbaton.queue_limit as l
+                        where l.queue_id = _pick_from_rings.queue_id;
+                    end if;
                     if free is not null then  -- tenants share what the queue admits
                         v_share := least(v_share, (
                             select (sum(p.units - p.used) - 1) / tenants + 1 from unnest(free) as p
@@ -119,30 +126,33 @@ begin
                         ));
                     end if;
                     v_is_busy := not pgbaton._try_lock_tenant(queue_id, v_turn.tenant);
-                    if not v_is_busy then
-                        v_tenant := pgbaton._tenant_capacity(queue_id, v_turn.tenant, pgbaton._now());
-                        v_capacity := v_tenant.jobs;
-                        v_usage := v_tenant.usage;
-                    end if;
+                    v_at := case when not v_is_busy then pgbaton._now() end;
                 end if;
+            end if;
+            if v_turn.is_only_lane then
+                v_lane_ids := array[v_turn.lane_id];
+                if v_at is not null then
+                    v_tenant := pgbaton._read_capacity(queue_id, v_turn.tenant, v_at, reads_lanes => true);
+                    v_capacity := v_tenant.jobs;
+                    v_usage := v_tenant.usage;
+                end if;
+            else
+                v_own := pgbaton._tenant_in_turn(
+                    queue_id, priority, v_turn.tenant, ring_ids,
+                    case when v_replaced = '{}' then open_ids else ring_ids end,  -- a stand-in may open a ring
+                    tags, passed, v_replaced, v_at
+                );
+                v_lane_ids := v_own.lane_ids;
+                v_capacity := coalesce(v_capacity, v_own.jobs);
+                v_usage := v_own.usage;
             end if;
             v_served := v_served || v_turn.tenant;
             v_first := coalesce(v_first, v_turn.place);
             v_wanted := case when v_is_busy then 0 else least(v_share, batch_size - jobs, v_capacity) end;
 
-            -- 2. Pick them from its lanes.
-            if v_turn.is_only_lane then
-                v_lane_ids := array[v_turn.lane_id];
-            else
-                v_own := pgbaton._lanes_in_turn(
-                    queue_id, priority, v_turn.tenant, ring_ids,
-                    case when v_replaced = '{}' then open_ids else ring_ids end,  -- a stand-in may open a ring
-                    tags, passed, v_usage.lane_ids, v_replaced
-                );
-                v_lane_ids := v_own.lane_ids;
-            end if;
+            -- 2. Pick them.
             v_picked := pgbaton._pick_for_tenant(
-                v_lane_ids, v_turn.watermark, v_turn.start, v_turn.head, is_plain, limited_ids, v_wanted, free,
+                v_lane_ids, v_turn.watermark, v_turn.start, v_turn.head, is_plain, v_limited_ids, v_wanted, free,
                 worker_id, v_event_floor, v_serves_one
             );
             jobs := jobs + v_picked.jobs;
@@ -161,6 +171,11 @@ begin
                     v_usage
                 )::pgbaton.taken_turn;
             elsif v_lane_ids <> '{}' then
+                -- At max_running it needs no joint turn, since each job that ends adds one.
+                if v_locks and v_picked.jobs = v_own.slots then
+                    perform from pgbaton._take_joint_turns(queue_id, priority, v_own.positions);
+                    v_own.positions := '{}';
+                end if;
                 v_ended := pgbaton._rotate_lanes(
                     queue_id, priority, v_turn.tenant, v_lane_ids, v_own.ring_ids, v_own.own_ids, v_own.positions,
                     v_picked.jobs, v_picked.lanes_read, v_picked.empty_ids, v_picked.short_ids, v_usage, v_is_held,

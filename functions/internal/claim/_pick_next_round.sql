@@ -17,17 +17,17 @@ declare
     v_first pgbaton.lanes;
     v_event_floor bigint;
     v_head bigint;
+    v_next_ids integer[];
     v_picked record;
 begin
     passed := coalesce(passed, '{}');
     select g.*, t.* into v_rings
     from pgbaton._ring_groups(lanes.lane_ids) as g
     cross join lateral (
-        -- A batch is shared by up to eight tenants, and by more only if these have too few jobs.
         select
-            array_agg(n.lane_id) as lane_ids, min(n.place) as head, bool_or(n.ring_id is null) as has_joint_turns,
-            coalesce(array_agg(distinct n.ring_id) filter (where n.ring_id is not null), '{}') as open_ids
-        from pgbaton._next_turns(g.queue_id, g.priority, g.ring_ids, g.ring_ids, tags, passed, 0, 8) as n
+            min(n.place) as head, bool_or(n.ring_id is null) as has_joint_turns,
+            coalesce(array_agg(n.ring_id) filter (where n.ring_id is not null), '{}') as open_ids
+        from pgbaton._next_turns(g.queue_id, g.priority, g.ring_ids, g.ring_ids, tags, passed, 0, 1) as n
         where not g.ring_ids <@ passed
     ) as t
     where t.head is not null
@@ -79,14 +79,18 @@ begin
         cut_spans := case when (v_picked.cut_span).lo is not null then array[v_picked.cut_span] end;
         passed := passed || case when v_picked.jobs < batch_size then v_lanes.lane_ids end;
     elsif v_rings.head is not null then
+        -- A batch is shared by up to eight tenants, and by more only if these have too few jobs.
+        v_next_ids := array(select n.lane_id from pgbaton._next_turns(
+            v_rings.queue_id, v_rings.priority, v_rings.ring_ids, v_rings.open_ids, tags, passed, 0, 8
+        ) as n);
         v_picked := pgbaton._pick_from_rings(
             v_rings.queue_id, v_rings.priority, v_rings.ring_ids, v_rings.open_ids,
             lanes.are_plain[array_position(lanes.lane_ids, v_rings.ring_ids[1])],
-            case
+            greatest(case  -- another claim may have taken the turns since they were first read
                 when v_rings.has_joint_turns or cardinality(v_rings.open_ids) > 1
-                    then pgbaton._count_tenants(v_rings.lane_ids)
-                else cardinality(v_rings.lane_ids)
-            end, limited_ids, batch_size, free, worker_id, tags, passed
+                    then pgbaton._count_tenants(v_next_ids)
+                else cardinality(v_next_ids)
+            end, 1), limited_ids, batch_size, free, worker_id, tags, passed
         );
         cut_spans := v_picked.cut_spans;
         turns := v_picked.turns;

@@ -1,6 +1,6 @@
 -- Ends the turn of a tenant with several lanes, as far as possible before the lease, and returns the rest for
 -- _end_turns. The lanes that were read go behind the others, and those that may have more jobs get one joint turn.
--- lane_ids, ring_ids, own_ids and positions: from _lanes_in_turn. jobs, lanes_read, empty_ids and short_ids: from
+-- lane_ids, ring_ids, own_ids and positions: from _tenant_in_turn. jobs, lanes_read, empty_ids and short_ids: from
 -- _pick_for_tenant. is_held: the tenant can start no more jobs. is_locked: false if another claim moves its turn.
 create or replace function pgbaton._rotate_lanes(
     queue_id integer, priority integer, tenant text, lane_ids integer[], ring_ids integer[], own_ids integer[],

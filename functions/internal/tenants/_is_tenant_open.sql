@@ -5,6 +5,6 @@ returns boolean
 language plpgsql stable
 as $$
 begin
-    return (pgbaton._count_capacity(queue_id, tenant, at, reads_lanes => false)).held_by is null;
+    return (pgbaton._read_capacity(queue_id, tenant, at, reads_lanes => false)).held_by is null;
 end;
 $$;

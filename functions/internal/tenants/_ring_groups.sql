@@ -4,8 +4,8 @@ returns table (queue_id integer, priority integer, ring_ids integer[])
 language sql stable
 rows 1
 as $$
-    select l.queue_id, l.priority, array_agg(u.id) from unnest(lane_ids) as u (id)
-    cross join lateral (select n.queue_id, n.priority from pgbaton.lane as n where n.id = u.id offset 0) as l
-    where u.id < 0
+    select l.queue_id, l.priority, array_agg(l.id) from (
+        select n.id, n.queue_id, n.priority from pgbaton.lane as n where n.id = any (lane_ids) and n.id < 0 offset 0
+    ) as l
     group by l.queue_id, l.priority
 $$;

@@ -8,7 +8,7 @@ create or replace function pgbaton._tenant_capacity(
 language plpgsql stable
 as $$
 declare
-    v_capacity constant record := pgbaton._count_capacity(queue_id, tenant, at, reads_lanes => true);
+    v_capacity constant record := pgbaton._read_capacity(queue_id, tenant, at, reads_lanes => true);
 begin
     jobs := v_capacity.jobs;
     held_by := v_capacity.held_by;

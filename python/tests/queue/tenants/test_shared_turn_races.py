@@ -167,6 +167,22 @@ def test_a_claim_that_fills_a_tenant_keeps_a_slot_that_is_freed_meanwhile(
     assert take(db, 10, "z") == ["az"]
 
 
+def test_a_claim_keeps_a_slot_that_is_freed_after_it_has_counted(
+    db: Session, other: Session
+) -> None:
+    db.rows("select pgbaton.set_tenant_limits('q', max_running => 2)")
+    add(db, "a", "xyxyxy")
+    first, running = db.claim("q", 1), db.claim("q", 1)
+    db.complete(first)
+    db.begin()
+    db.rows("lock table pgbaton.joint_turn in share mode")  # stops the claim before it drops turns
+    claim = other.start(CLAIM, None, 1).until_blocked(db)
+    db.complete(running)
+    db.commit()
+    assert len(claim.rows()) == 1
+    assert len(take(db, 10)) == 1
+
+
 def test_a_wait_ends_with_the_pause_of_a_joint_turn(db: Session) -> None:
     add(db, "a", "xxy")
     assert take(db) == ["ax"]

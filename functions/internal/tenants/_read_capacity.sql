@@ -1,8 +1,10 @@
--- The results of _count_capacity. Without reads_lanes it trusts the lanes that the tenant's last claim saw. That is
+-- The results of _tenant_capacity. Without reads_lanes it trusts the lanes that the tenant's last claim saw. That is
 -- enough to count running jobs, but such a usage must not be saved.
-create or replace function pgbaton._count_capacity(
+-- slots: how many more jobs bring it to max_running. Null without that limit, or if a job could end without giving each
+-- of its lanes a turn.
+create or replace function pgbaton._read_capacity(
     queue_id integer, tenant text, at timestamptz, reads_lanes boolean, out jobs bigint, out held_by text,
-    out next_at timestamptz, out usage pgbaton.tenant_usage
+    out next_at timestamptz, out usage pgbaton.tenant_usage, out slots bigint
 )
 language plpgsql stable
 as $$
@@ -14,7 +16,7 @@ declare
 begin
     select m.*, (select p.ends_at from pgbaton._paused_until(k.queue_id, k.tenant, at) as p) as paused_until
     into v_limit
-    from (select _count_capacity.queue_id, _count_capacity.tenant) as k
+    from (select _read_capacity.queue_id, _read_capacity.tenant) as k
     left join lateral pgbaton._tenant_limit(k.queue_id, k.tenant) as m on true;
     if v_limit.paused_until is not null then
         jobs := 0;
@@ -45,6 +47,7 @@ begin
             where s.lease_token = t.token and (s.lease_until is not null and s.lane_id = any (v_lane_ids)) is true
         ) as h
         where h.jobs > 0;
+        slots := case when usage.early_tokens = '{}' then jobs end;
     end if;
     if reads_lanes and not (v_lane_ids <@ usage.lane_ids and v_lane_ids @> usage.lane_ids) then  -- new lanes come last
         usage.lane_ids := array(
@@ -62,7 +65,7 @@ begin
         into next_at, v_used
         from (
             select s.* from pgbaton.tenant_start as s
-            where s.queue_id = _count_capacity.queue_id and s.tenant = _count_capacity.tenant
+            where s.queue_id = _read_capacity.queue_id and s.tenant = _read_capacity.tenant
                 and s.started_at > at - v_window
             order by s.queue_id, s.tenant, s.started_at, s.total
             limit 1
