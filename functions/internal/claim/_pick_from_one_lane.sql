@@ -12,15 +12,15 @@ language plpgsql volatile
 as $$
 declare
     v_step constant bigint := 1024 * least(batch_size, 16);  -- the same as in _pick_from_lanes
-    v_lane_ids constant integer[] := array(
-        select l.id from pgbaton.lane as l
+    v_matches constant pgbaton.lane[] := array(
+        select l from pgbaton.lane as l
         where l.queue_id = _pick_from_one_lane.queue_id and l.tenant = ''
             and (job_types is null
                 or pgbaton._is_long_filter(job_types, null) is not true and l.job_type = any (job_types))
             and (l.tags @> _pick_from_one_lane.tags or l.id < 0)
         limit 2
     );
-    v_has_watermark boolean;
+    v_lane constant pgbaton.lane := v_matches[1];
     v_start bigint := 0;
     v_until bigint;
     v_lo bigint;
@@ -28,21 +28,21 @@ declare
     v_position bigint;
     v_may_be_isolated boolean;
 begin
-    if cardinality(v_lane_ids) <> 1 or v_lane_ids[1] < 0 then
+    if cardinality(v_matches) <> 1 or v_lane.id < 0 then
         return;
     end if;
-    select l.priority, l.job_type, l.tags, l.has_watermark into priority, job_type, lane_tags, v_has_watermark
-    from pgbaton.lane as l
-    where l.id = v_lane_ids[1];
-    if v_has_watermark then
-        select w.value into v_start from pgbaton._newest_watermark('lane', v_lane_ids[1]) as w;
+    priority := v_lane.priority;
+    job_type := v_lane.job_type;
+    lane_tags := v_lane.tags;
+    if v_lane.has_watermark then
+        select w.value into v_start from pgbaton._newest_watermark('lane', v_lane.id) as w;
         v_start := coalesce(v_start, 0);
     end if;
     -- Try a short range first: an index scan reads all matching entries of a page, although one is enough.
     foreach v_until in array array[v_start + 64 * (32 + batch_size), 9223372036854775807] loop
         select s.lo, s.hi, s.position, s.state = 'unknown_retry' into v_lo, v_hi, v_position, v_may_be_isolated
         from pgbaton.ready_span as s
-        where s.lane_id = v_lane_ids[1] and s.position between v_start and v_until
+        where s.lane_id = v_lane.id and s.position between v_start and v_until
         order by s.lane_id, s.position
         limit 1
         for update skip locked;
@@ -56,11 +56,11 @@ begin
     elsif v_hi - v_lo + 1 = batch_size and not v_may_be_isolated then
         delete from pgbaton.ready_span as s where s.hi = v_hi returning s.* into cut;
     else
-        lanes := row(v_lane_ids, array[priority], '{t}', array[v_start], array[v_start], array[v_position]);
+        lanes := row(array[v_lane.id], array[priority], '{t}', array[v_start], array[v_start], array[v_position]);
         return;
     end if;
     if v_position >= v_start + v_step then
-        perform pgbaton._advance_watermark(v_lane_ids[1], true, v_start, v_step / 2);
+        perform pgbaton._advance_watermark(v_lane.id, true, v_start, v_step / 2);
     end if;
 end;
 $$;

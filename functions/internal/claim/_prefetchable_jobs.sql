@@ -5,23 +5,17 @@ returns integer
 language plpgsql stable
 as $$
 begin
-    return (
-        select o.ordinal - batch_size - 1
-        from (
-            select
-                row_number() over () as ordinal,
-                s.attempt > 1 or s.queue_id <> all (queue_ids) or j.is_unfit as is_unfit
-            from unnest(spans) as s
-            cross join lateral (
-                select (k.options).max_attempts < 3 or pgbaton._payload_bytes(k.payload) > 32768 as is_unfit
-                from pgbaton.job as k
-                where k.id between s.lo and s.hi
-                order by k.id
-                offset 0
-            ) as j
-        ) as o
-        where o.ordinal > batch_size and o.is_unfit
-        limit 1
-    );
+    return array_position(array(
+        select (u.s).attempt > 1 or (u.s).queue_id <> all (queue_ids) or j.is_unfit
+        from (select unnest(spans) as s) as u
+        cross join lateral (
+            select (k.options).max_attempts < 3 or pgbaton._payload_bytes(k.payload) > 32768 as is_unfit
+            from pgbaton.job as k
+            where k.id between (u.s).lo and (u.s).hi
+            order by k.id
+            offset 0
+        ) as j
+        offset batch_size
+    ), true) - 1;
 end;
 $$;

@@ -10,11 +10,11 @@ begin
         return;
     end if;
     select
-        array_agg(s::pgbaton.span order by case
-            when s.lane_id = v_lane_id then (select l.priority from pgbaton.lane as l where l.id = v_lane_id)
-            else (select l.priority from pgbaton.lane as l where l.id = s.lane_id)
-        end desc, s.position), sum((s.hi - s.lo + 1)::integer)
+        array_agg(u.s order by case
+            when (u.s).lane_id = v_lane_id then (select l.priority from pgbaton.lane as l where l.id = v_lane_id)
+            else (select l.priority from pgbaton.lane as l where l.id = (u.s).lane_id)
+        end desc, (u.s).position), sum(((u.s).hi - (u.s).lo + 1)::integer)
     into spans, jobs
-    from unnest(spans) as s;
+    from (select unnest(spans) as s) as u;
 end;
 $$;

@@ -9,6 +9,7 @@ returns pgbaton.span[]
 language plpgsql volatile
 as $$
 declare
+    v_until constant timestamptz := pgbaton._add_interval(at, lease);
     v_spans pgbaton.span[];
 begin
     with leased as (
@@ -23,8 +24,8 @@ begin
             ready = false,
             attempt = s.attempt + 1,
             lease_token = _lease_in_place.lease_token,
-            lease_until = pgbaton._add_interval(
-                at, coalesce(_lease_in_place.lease, (select q.lease from pgbaton.queue as q where q.id = s.queue_id))
+            lease_until = coalesce(
+                v_until, (select pgbaton._add_interval(at, q.lease) from pgbaton.queue as q where q.id = s.queue_id)
             ),
             claimed_at = at,
             changed_at = null,
@@ -42,9 +43,9 @@ begin
                 offset 0
             )
         ))
-        returning s.*
+        returning s
     )
-    select array_agg(l::pgbaton.span) into v_spans from leased as l;
+    select array_agg(l.s) into v_spans from leased as l;
     return v_spans;
 end;
 $$;

@@ -21,26 +21,9 @@ declare
 begin
     perform set_config('pgbaton.tended_at', pgbaton._micros(at)::text, false);
     -- One statement, because starting a second would cost more than these reads.
-    select
-        w.due_from, w.leases_from, w.horizon, w.is_horizon_old, w.release_horizon,
-        w.released_from, w.swept_at not between
-            pgbaton._micros(at - interval '10 seconds') and pgbaton._micros(at + interval '10 seconds'),
-        exists (select from pgbaton.baton_release as r where r.id >= w.released_from offset 0),
-        exists (
-            select from only pgbaton.span as s
-            where not s.ready and s.state in ('pending', 'retry', 'unknown_retry')
-                and s.run_at >= w.due_from and s.run_at <= at
-            offset 0
-        ),
-        exists (
-            select from pgbaton.held_span as s
-            where s.state in ('active', 'cancelling')
-                and s.lease_until >= w.leases_from and s.lease_until < at
-            offset 0
-        )
-    into v_due_from, v_leases_from, v_horizon, v_is_horizon_old, v_release_horizon, v_released_from, v_is_sweep_due,
-        v_has_released, v_has_due, v_has_ended
-    from pgbaton._maintenance_bounds(at) as w;
+    select d.* into v_due_from, v_leases_from, v_horizon, v_is_horizon_old, v_release_horizon, v_released_from,
+        v_is_sweep_due, v_has_released, v_has_due, v_has_ended
+    from pgbaton._due_maintenance(at) as d;
     perform pgbaton._raise_event_floor(v_released_from);
     perform pgbaton._record_horizon(v_horizon, v_is_horizon_old, v_release_horizon, at);
 

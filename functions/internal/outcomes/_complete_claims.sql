@@ -24,9 +24,7 @@ begin
         lease_tokens := array(select unnest(lease_tokens));
     else
         select array_agg(c.id), array_agg(c.token) into v_ids, v_tokens
-        from (
-            select distinct on (u.id) u.id, u.token from unnest(job_ids, lease_tokens) as u (id, token) order by u.id
-        ) as c;
+        from (select distinct on (1) unnest(job_ids) as id, unnest(lease_tokens) as token order by 1) as c;
     end if;
     if cardinality(v_ids) = cardinality(job_ids) and pgbaton._first_key_batch_token() > all (v_tokens)
         and pgbaton._allowed_queues('work') is null
@@ -47,10 +45,12 @@ begin
                     else '{}'
                 end;
                 -- Waiting for further spans now would break the lock order.
-                if (v_left <> '{}' or outcomes <> '[]') and not pgbaton._try_lock_spans(
-                    v_left || array(select unnest(g.job_ids) from pgbaton._outcome_groups(outcomes) as g)
-                ) then
-                    raise exception using errcode = 'PB000', message = 'another job of this call is locked';
+                if v_left <> '{}' or outcomes <> '[]' then
+                    if not pgbaton._try_lock_spans(
+                        v_left || array(select unnest(g.job_ids) from pgbaton._outcome_groups(outcomes) as g)
+                    ) then
+                        raise exception using errcode = 'PB000', message = 'another job of this call is locked';
+                    end if;
                 end if;
             end if;
             if v_spans is not null then

@@ -1,10 +1,11 @@
 -- How long a worker should wait before it claims: 0 if a job is claimable, otherwise until the next due time, lease
 -- expiry or rate refill, and at most max_wait. is_overdue: that time has already passed, so maintenance may make a job
 -- claimable. is_busy: the wait is short, because a job may become claimable without a notification; otherwise null.
+-- are_empty: the caller has just found that no job is claimable.
 create or replace function pgbaton._next_poll(
     queue_ids integer[], plain_ids integer[], limited_ids integer[], job_types text[], types_by_queue jsonb,
-    tags text[], worker_id text, at timestamptz, max_wait interval, out wait interval, out is_overdue boolean,
-    out is_busy boolean
+    tags text[], worker_id text, at timestamptz, max_wait interval, are_empty boolean default false,
+    out wait interval, out is_overdue boolean, out is_busy boolean
 )
 language plpgsql volatile
 as $$
@@ -16,7 +17,7 @@ begin
     if limited_ids is not null then
         v_open_ids := (pgbaton._queues_with_capacity(queue_ids, limited_ids)).open_ids;
     end if;
-    if pgbaton._has_work(v_open_ids, plain_ids, job_types, tags, v_cohort, types_by_queue) then
+    if not are_empty and pgbaton._has_work(v_open_ids, plain_ids, job_types, tags, v_cohort, types_by_queue) then
         wait := '0';
         is_overdue := false;
         return;

@@ -31,6 +31,12 @@ def pending_releases(conn) -> int:
     return conn.execute("select count(*) from pgbaton.baton_release").fetchone()[0]
 
 
+def newest_watermark(conn, kind: str) -> int:
+    """The highest watermark of this kind, or 0."""
+    query = "select coalesce(max(value), 0) from pgbaton.watermark where kind = %s"
+    return conn.execute(query, [kind]).fetchone()[0]
+
+
 def idle_workers(conn) -> int:
     """The number of registrations for a wake-up."""
     return len(conn.execute(_UNWOKEN_SLEEPERS).fetchall())

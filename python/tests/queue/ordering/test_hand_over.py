@@ -1,6 +1,7 @@
 """Handing a busy key to its next job, against concurrent transactions."""
 
 import pytest
+from internals import newest_watermark, pending_releases
 
 TURN = """
     select id, lease_token
@@ -94,6 +95,104 @@ def test_the_job_of_an_open_producer_is_not_stranded(db, other, commits_first):
     for session in (other, db) if commits_first else (db, other):
         session.commit()
     assert list(turn(db, {})) == [late]
+
+
+def allocate_positions(db):
+    """As an earlier backlog would, so that the lane's watermark has room to rise."""
+    db.rows("select setval('pgbaton.position_seq', nextval('pgbaton.position_seq') + 64000)")
+
+
+def test_a_slow_handler_gets_hand_overs_and_the_watermarks_follow(db, clock):
+    ids = db.enqueue_batch("q", 4, ["a"] * 4)
+    held = turn(db, {})
+    for job in ids[1:]:
+        allocate_positions(db)
+        clock.advance("3 s")
+        before = {kind: newest_watermark(db.conn, kind) for kind in ("horizon", "lease", "lane")}
+        held = begin_hand_over(db, held)
+        db.commit()
+        assert list(held) == [job]
+    assert all(newest_watermark(db.conn, kind) > value for kind, value in before.items())
+
+
+def test_a_slow_handler_does_not_miss_a_job_that_became_due(db, clock):
+    _, second = db.enqueue_batch("q", 2, ["a"] * 2)
+    held = turn(db, {})
+    due = db.one("select pgbaton.enqueue_job('q', singleton_key => 'b', delay => '1 s')")
+    clock.advance("2 s")
+    assert list(turn(db, held)) == [second, due]
+
+
+def test_a_slow_handler_recovers_an_expired_lease(db, clock):
+    db.rows("select pgbaton.create_queue('plain')")
+    lost = db.enqueue("plain")
+    db.claim("plain", lease="1 s")
+    db.enqueue_batch("q", 2, ["a"] * 2)
+    held = turn(db, {})
+    clock.advance("2 s")
+    turn(db, held)
+    assert db.one("select state::text from pgbaton.get_job(%s)", lost) != "active"
+
+
+def test_a_slow_handler_processes_the_events_of_other_queues(db, open_session, clock):
+    db.rows("select pgbaton.create_queue('plain')")
+    db.enqueue_batch("q", 2, ["a"] * 2)
+    held, other = turn(db, {}), open_session()
+    parent = other.enqueue("plain")
+    other.rows("select pgbaton.enqueue_job('plain', after => array[%s::bigint])", parent)
+    other.complete(other.claim("plain"))
+    assert pending_releases(db.conn) == 1
+    clock.advance("0.11 s")
+    turn(db, held)
+    assert pending_releases(db.conn) == 0
+
+
+def test_a_slow_handler_runs_the_sweep(db, clock):
+    db.enqueue_batch("q", 2, ["a"] * 2)
+    held = turn(db, {})
+    before = newest_watermark(db.conn, "sweep")
+    clock.advance("11 s")
+    turn(db, held)
+    assert newest_watermark(db.conn, "sweep") > before
+
+
+def due_for_a_lane_watermark(db, clock):
+    """A running job whose hand-over would record the first watermark of its lane."""
+    ids = db.enqueue_batch("q", 3, ["a"] * 3)
+    allocate_positions(db)
+    held = turn(db, {})
+    clock.advance("2 s")
+    return ids, held
+
+
+def test_it_holds_no_lane_while_it_waits_for_a_job(db, other, clock):
+    (first, *_), held = due_for_a_lane_watermark(db, clock)
+    other.rows(CANCEL, [first])
+    waiting = start_turn(db, held).until_blocked(other)
+    other.never_waits()
+    other.rows("select pgbaton.drop_queue('q', force => true)")
+    other.commit()
+    assert waiting.rows() == []
+
+
+def test_a_queue_is_dropped_after_a_hand_over_that_locked_its_lane(db, other, clock):
+    _, held = due_for_a_lane_watermark(db, clock)
+    begin_hand_over(db, held)
+    assert newest_watermark(db.conn, "lane") > 0
+    dropping = other.start("select pgbaton.drop_queue('q', force => true)").until_blocked(db)
+    db.commit()
+    dropping.rows()
+    other.commit()
+    assert newest_watermark(db.conn, "lane") == 0
+
+
+def test_a_late_completion_counts_on_the_last_attempt(db, clock):
+    db.rows("select pgbaton.update_queue('q', max_attempts => 1, lease => '1 s')")
+    first, second = db.enqueue_batch("q", 2, ["a"] * 2)
+    held = turn(db, {})
+    clock.advance("2 s")
+    assert list(turn(db, held)) == [second]
+    assert db.one("select state::text from pgbaton.get_job(%s)", first) == "completed"
 
 
 def test_a_repeated_call_takes_no_further_job(db, open_session):
