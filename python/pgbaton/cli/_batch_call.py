@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import select
+import selectors
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import IO, Any, TypeAlias, cast
 
 import psycopg
-from psycopg import generators, pq
+from psycopg import pq
 from psycopg.adapt import Transformer
 from psycopg.errors import error_from_result
 
@@ -42,7 +43,8 @@ class BatchCall:
             pgconn.send_query_params(_STATEMENT, arguments, result_format=pq.Format.BINARY)
             del arguments, jobs  # libpq has a copy
             self._is_running = True
-            self._connection.wait(generators.send(pgconn))
+            while pgconn.flush():
+                self._wait(selectors.EVENT_READ | selectors.EVENT_WRITE)
             try:
                 yield
             except Exception:
@@ -60,10 +62,28 @@ class BatchCall:
         if not self._is_running:
             return
         self._is_running = False
-        for result in self._connection.wait(generators.fetch_many(self._connection.pgconn)):
+        for result in list(self._results()):
             if result.status != pq.ExecStatus.TUPLES_OK:
                 raise typed(error_from_result(result))
             self._result = result
+
+    def _results(self) -> Iterator[pq.abc.PGresult]:
+        pgconn = self._connection.pgconn
+        while True:
+            # After a fatal error the connection may be gone, and libpq reports that as a result.
+            with suppress(psycopg.OperationalError):
+                while pgconn.is_busy():
+                    self._wait(selectors.EVENT_READ)
+            if (result := pgconn.get_result()) is None:
+                return
+            yield result
+
+    def _wait(self, events: int) -> None:
+        """Waits in Python, since libpq would not return on Ctrl-C."""
+        with selectors.DefaultSelector() as selector:
+            selector.register(self._connection.fileno(), events)
+            selector.select()
+        self._connection.pgconn.consume_input()
 
     def wait_for_input(self, file: IO[bytes]) -> None:
         """Finishes the call if it ends first, so that a slow pipe does not delay its error."""
