@@ -5,9 +5,10 @@
 -- keys whose next job has waited that long behind a backoff, a single snooze or a delay;
 -- timed pauses that are longer than that, and hold claimable jobs;
 -- lists that have been filling for that long;
+-- schedules whose runs are left out for a job that is that old;
 -- paused queues whose jobs no worker would take after a resume.
--- Reads the leased jobs and, of each queue, up to 1,000 lanes and 1,000 delayed jobs in each state. A queue-restricted
--- role gets the notes of its queues. Raises PB009.
+-- Reads the schedules, the leased jobs and, of each queue, up to 1,000 lanes and 1,000 delayed jobs in each state. A
+-- queue-restricted role gets the notes of its queues. Raises PB009.
 create or replace function pgbaton.health_notes()
 returns table (queue text, hold text, detail text)
 language plpgsql stable security definer
@@ -32,6 +33,8 @@ begin
     union all
     select * from pgbaton._notes_on_pauses(v_now, v_before, v_allowed)
     union all
-    select * from pgbaton._notes_on_lists(v_now, v_before, v_allowed);
+    select * from pgbaton._notes_on_lists(v_now, v_before, v_allowed)
+    union all
+    select * from pgbaton._notes_on_schedules(v_before, v_allowed);
 end;
 $$;

@@ -103,6 +103,9 @@ begin
         from (select distinct u.sentence from unnest(v_sentences) as u (sentence)) as s
         where strpos(v_answer, s.sentence) = 0 and s.sentence !~ '^Job [0-9]+ has been claimable'
     ));
+    if v_holds && '{queue rate,queue concurrency,busy workers}' then
+        v_answer := concat_ws(' ', v_answer, pgbaton._why_outranked(v_job, v_queue));
+    end if;
     if v_job.state in ('active', 'cancelling', 'failed') then
         v_answer := concat(v_answer, ' Also, ' || v_behind);
     end if;

@@ -404,6 +404,8 @@ class TenantFailures:
     """Jobs that have used an attempt and wait for another."""
     failed: int
     """Dead letters."""
+    snoozed: int = 0
+    """Jobs that wait for the end of a snooze."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -996,6 +998,7 @@ _NEWER_COLUMNS = frozenset(
     {
         "snooze_count",
         "snoozed_since",
+        "snoozed",
         "holds",
         "held_since",
         "subscribed_queues",

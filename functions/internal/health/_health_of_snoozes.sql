@@ -38,7 +38,8 @@ begin
         else format(
             'Repeated snoozes have held up other jobs for longer than %s (pgbaton.longest_wait): %s. A snooze uses no '
             'attempt, so this lasts until the handler stops snoozing. Check the service that it waits for, or cancel '
-            'the job.', v_max_wait, pgbaton._first_five(v_found)
+            'the job. With a batch handler, any job of its list may be the cause.',
+            v_max_wait, pgbaton._first_five(v_found)
         )
     end;
     return next;

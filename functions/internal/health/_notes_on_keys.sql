@@ -8,10 +8,17 @@ begin
     return query
     select f.name, f.hold, format(
         'In %s, a job has waited for longer than pgbaton.longest_wait behind %s. '
-        'Job %s of key "%s" runs not before %s. Call pgbaton.reschedule_job(%L, %3$s) to run job %3$s now.',
+        'Job %s of key "%s" runs not before %s. %s',
         case f.keys when 1 then '1 key' else f.keys || ' keys' end,
         case f.hold when 'backoff' then 'a retry' when 'snooze' then 'a snoozed job' else 'a delayed job' end,
-        f.lo, pgbaton._truncate_text(f.held_key, 100), f.run_at, f.name
+        f.lo, pgbaton._truncate_text(f.held_key, 100), f.run_at,
+        case
+            when f.hold = 'delay'
+                then 'If the others should not wait for it, cancel it and enqueue it again under another key.'
+            else format(
+                'Call pgbaton.reschedule_job(%1$L, %2$s) to run job %2$s now if its cause is gone.', f.name, f.lo
+            )
+        end
     )
     from (
         select distinct on (q.name, h.hold)

@@ -12,6 +12,7 @@ begin
         case when f.tenant = '' then 'The queue' else format('Tenant "%s"', f.tenant) end,
         format(' is paused until %s, and has jobs that could run.', f.ends_at),
         ' Job ' || pgbaton._pausing_job(f.queue, f.tenant) || ' asked for the pause.',
+        ' ' || pgbaton._why_own_limits((f.queue).id, f.tenant),
         (
             select ' After the pause, ' || k.advice from pgbaton._hold_kinds() as k
             where k.lacks_worker and k.hold = f.worker_hold

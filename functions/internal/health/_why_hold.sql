@@ -23,7 +23,7 @@ declare
         when 'queue pause' then pgbaton._pausing_job(queue, '')
         when 'tenant pause' then pgbaton._pausing_job(queue, v_tenant)
     end || ' asked for the pause and may ask again when it next runs, even after a resume; cancel it if it keeps '
-        'doing so.';
+        'doing so. A batch handler asks for all jobs of its list, so another of them may be the cause.';
     v_lost_slot text;
     v_longest record;
 begin
@@ -50,7 +50,7 @@ begin
         )
         when 'tenant pause' then v_but || format(
             'its tenant "%s" is paused until %s.%s Call pgbaton.resume_tenant(%L, %L) to end the pause.',
-            v_tenant, until, v_pausing, queue.name, v_tenant
+            v_tenant, until, concat(v_pausing, ' ' || pgbaton._why_own_limits(queue.id, v_tenant)), queue.name, v_tenant
         )
         when 'queue rate' then v_but || (
             select format(
@@ -64,7 +64,7 @@ begin
                 queue.name, l.size,
                 '; job ' || v_longest.lo || ' of worker ' || v_longest.worker_id || ' has been running longest'
             ) from pgbaton.queue_limit as l where l.queue_id = queue.id and l.kind = 'running'
-        ) || v_queue_call
+        ) || concat(' ' || pgbaton._why_long_running(pgbaton._live_span(v_longest.lo))) || v_queue_call
         when 'tenant rate' then v_but || (
             select format(
                 'its tenant "%s" has reached its rate limit of %s per %s. Its next job can start at %s.',

@@ -49,6 +49,13 @@ begin
             )
         end,
         ' ' || pgbaton._why_holder_waits(job, queue, v_holder)
-    );
+    ) || concat((
+        select format(
+            ' Job %s belongs to tenant "%s", so two tenants share this key. If that is a mistake, cancel the later '
+            'jobs and enqueue them again with the tenant in their key.', v_holder.lo, l.tenant
+        )
+        from pgbaton.lane as l
+        where l.id = v_holder.lane_id and l.tenant <> '' and l.tenant <> pgbaton._tenant_of(job.tags)
+    ));
 end;
 $$;

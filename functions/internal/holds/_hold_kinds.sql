@@ -22,13 +22,16 @@ as $$
         ('queue pause', 'delayed', null),
         ('tenant pause', 'delayed', null),
         ('queue rate', 'rate limit',
-            'the queue is at its rate limit, so more workers would not help. pgbaton.set_queue_limits() changes it.'),
+            'the queue is at its rate limit, so more workers would not help. Jobs of a higher priority go first. '
+            'pgbaton.set_queue_limits() changes the limit.'),
         ('queue concurrency', 'concurrency limit',
-            'the queue is at max_running, so more workers would not help. pgbaton.set_queue_limits() changes it.'),
+            'the queue is at max_running, so more workers would not help. Make sure that no running job hangs. '
+            'pgbaton.set_queue_limits() changes the limit.'),
         ('tenant rate', 'rate limit',
             'the tenant is at its rate limit, so more workers would not help. pgbaton.set_tenant_limits() changes it.'),
         ('tenant concurrency', 'concurrency limit',
-            'the tenant is at max_running, so more workers would not help. pgbaton.set_tenant_limits() changes it.'),
+            'the tenant is at max_running, so more workers would not help. Make sure that no running job hangs. '
+            'pgbaton.set_tenant_limits() changes the limit.'),
         ('no worker', 'ready', 'no worker is running. Start a worker.'),
         ('other jobs', 'ready', 'no live worker handles the queue and job type. Start a worker that does.'),
         ('other tags', 'ready', 'the live workers require other tags. Start a worker that matches the jobs.'),

@@ -12,6 +12,7 @@ from pgbaton.errors import NO_RIGHTS
 COMMANDS = {
     "blocked_keys": "blocked",
     "cancel_jobs": "job cancel",
+    "change_priority": "job priority",
     "create_fifo_queue": "queue create --policy fifo",
     "create_queue": "queue create",
     "create_schedule": "schedule create",

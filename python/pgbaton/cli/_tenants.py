@@ -35,6 +35,7 @@ COLUMNS = [
     "limits",
     "held_by",
     "until",
+    "snoozed",
     "retrying",
     "failed",
 ]
@@ -187,6 +188,7 @@ def _row(tenant: TenantInfo, failures: TenantFailures | None) -> SimpleNamespace
         limits=_limits(tenant) + " (own)" * tenant.has_own_limits,
         held_by=tenant.held_by,
         until=tenant.next_start_at,
+        snoozed=failures.snoozed if failures else 0,
         retrying=failures.retrying if failures else 0,
         failed=failures.failed if failures else 0,
     )

@@ -118,7 +118,7 @@ class TenantCalls(Caller):
         )
 
     async def tenant_failures(self, queue: str) -> list[TenantFailures]:
-        """The tenants of a queue that have retrying jobs or dead letters, and how many.
+        """The tenants of a queue that have retrying, snoozed or failed jobs, and how many.
 
         Args:
             queue (str): the queue's name.

@@ -31,7 +31,7 @@ export function timeChart(where, { title, series, format, isCount = false }) {
       scales: { x: { range: () => range }, y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] } },
       axes: [
         { ...axis, size: 28, space: 70, values: (_, ticks) => ticks.map(hourAndMinute) },
-        { ...axis, ...steps, size: 72, values: (_, ticks) => ticks.map(format) },
+        { ...axis, ...steps, size: 88, values: (_, ticks) => ticks.map(format) },
       ],
       series: [{}, ...series.map((one) => ({ stroke: color(one.color), width: 2, points: { show: false, filter: isolated } }))],
       hooks: { setCursor: [(chart) => showValues(chart.cursor.idx ?? null)] },

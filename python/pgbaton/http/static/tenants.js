@@ -54,7 +54,8 @@ function updateTenant(row, tenant) {
   const more = tenant.is_lower_bound ? "+" : "";
   const until = tenant.next_start_at === null ? "" : `, resumes ${relative(tenant.next_start_at)}`;
   const status = [
-    tenant.held_by && HELD_BY[tenant.held_by] + until, tenant.retrying && "jobs are retrying", tenant.failed && "jobs have failed",
+    tenant.held_by && HELD_BY[tenant.held_by] + until, tenant.snoozed && `${counted(tenant.snoozed)} snoozed`,
+    tenant.retrying && "jobs are retrying", tenant.failed && "jobs have failed",
   ];
   setText(row.cells[1], number(tenant.backlog) + more);
   setText(row.cells[2], number(tenant.ready) + more);

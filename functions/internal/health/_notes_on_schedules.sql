@@ -1,0 +1,22 @@
+-- For health_notes: the schedules whose last run was left out for a job that has had their key since before the given
+-- time. queue_ids: null for all queues.
+create or replace function pgbaton._notes_on_schedules(before timestamptz, queue_ids integer[])
+returns table (queue text, hold text, detail text)
+language plpgsql volatile
+as $$
+begin
+    return query
+    select (select q.name from pgbaton.queue as q where q.id = s.queue_id), 'key', format(
+        'The runs of schedule "%s" are left out, because job %s has had the same key since %s, and the policy of the '
+        'queue allows no other. If they are unrelated, give them different keys.', s.name, s.last_job_id, j.created_at
+    )
+    from pgbaton.schedule as s
+    cross join lateral (select n.created_at from pgbaton.job as n where n.id = s.last_job_id offset 0) as j
+    where not s.is_paused and (queue_ids is null or s.queue_id = any (queue_ids)) and case
+        -- A job that a run has enqueued is no older than that run.
+        when j.created_at < least(before, s.last_run_at) then (pgbaton._live_span(s.last_job_id)).state <> 'failed'
+    end
+    order by j.created_at, s.name
+    limit 5;
+end;
+$$;

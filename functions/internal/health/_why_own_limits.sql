@@ -1,0 +1,15 @@
+-- Names the limits that a paused tenant has of its own, since they apply again after the pause; null if it has none.
+create or replace function pgbaton._why_own_limits(queue_id integer, tenant text)
+returns text
+language plpgsql stable
+as $$
+begin
+    return (
+        select format('The tenant also has limits of its own: %s.', concat_ws(
+            ' and ', l.max_running || ' at once', l.rate_count || ' per ' || l.rate_interval
+        ))
+        from pgbaton._tenant_limit(queue_id, tenant) as l
+        where l.tenant <> ''
+    );
+end;
+$$;
