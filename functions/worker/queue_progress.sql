@@ -26,6 +26,7 @@ set jit = off
 as $$
 declare
     v_tags constant text[] := pgbaton._normalize_tags(tags);
+    v_is_restricted constant boolean := pgbaton._allowed_queues('work') is not null;
     v_queue_ids integer[];
     v_lane_ids integer[];
     v_horizon_at timestamptz;
@@ -37,7 +38,13 @@ begin
             message = 'queues is null or contains a null',
             hint = 'Pass an array of queue names.';
     end if;
-    v_queue_ids := array(select (pgbaton._queue_filter(n.name, 'work'))[1] from unnest(queues) as n (name));
+    v_queue_ids := array(
+        select case
+            when v_is_restricted then (pgbaton._queue_filter(n.name, 'work'))[1]
+            else (pgbaton._require_queue(n.name)).id
+        end
+        from unnest(queues) as n (name)
+    );
     v_lane_ids := array(
         select l.id from pgbaton.lane as l
         where l.queue_id = any (v_queue_ids) and l.tags @> v_tags

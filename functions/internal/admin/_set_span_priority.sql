@@ -13,7 +13,7 @@ declare
 begin
     for v_lane in
         select l.id, l.job_type, l.tags from pgbaton.lane as l
-        where l.id in (select s.lane_id from unnest(spans) as s)
+        where l.id = any (array(select s.lane_id from unnest(spans) as s))
         order by l.id
     loop
         queue.has_tenants := v_lane.id < 0;  -- as when the jobs were enqueued
@@ -21,14 +21,14 @@ begin
         v_new_lanes := v_new_lanes || pgbaton._lane_id(queue, priority, v_lane.job_type, v_lane.tags);
     end loop;
     update pgbaton.job as j
-    set lane_id = v_new_lanes[array_position(v_old_lanes, j.lane_id)]
+    set lane_id = v_new_lanes[width_bucket(j.lane_id, v_old_lanes)]
     where j.id = any (array(select generate_series(s.lo, s.hi) from unnest(spans) as s));
     v_moved := array(
         select pgbaton._make_span(
             lo => s.lo, hi => s.hi, lane_position => s.position, key_position => s.key_position,
             lease_token => s.lease_token, lease_until => s.lease_until, claimed_at => s.claimed_at,
             started_at => s.started_at, run_at => s.run_at, changed_at => s.changed_at, day => s.day,
-            queue_id => s.queue_id, lane_id => v_new_lanes[array_position(v_old_lanes, s.lane_id)], state => s.state,
+            queue_id => s.queue_id, lane_id => v_new_lanes[width_bucket(s.lane_id, v_old_lanes)], state => s.state,
             attempt => s.attempt, extra_attempts => s.extra_attempts, slot => s.slot, ready => s.ready,
             singleton_key => s.singleton_key, held_key => s.held_key, worker_id => s.worker_id, policy => s.policy
         )

@@ -17,8 +17,10 @@ begin
         )
         select coalesce(array_agg(u.child_id), '{}') into v_child_ids from updated as u;
     end if;
-    v_children := array(select s::pgbaton.span from unnest(spans) as s where s.lo = any (v_child_ids));
-    v_others := array(select s::pgbaton.span from unnest(spans) as s where s.lo <> all (v_child_ids));
+    v_children := array(
+        select s::pgbaton.span from unnest(spans) as s where (s.lo in (select unnest(v_child_ids))) is true
+    );
+    v_others := array(select s::pgbaton.span from unnest(spans) as s where s.lo not in (select unnest(v_child_ids)));
     if cardinality(v_children) > 0 then
         perform pgbaton._reschedule_spans(v_children, 'infinity');
     end if;

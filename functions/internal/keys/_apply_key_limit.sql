@@ -12,11 +12,12 @@ begin
         select s.lo from only pgbaton.span as s
         inner join pgbaton.queue_limit as l on l.queue_id = s.queue_id and l.kind = 'key'
         where s.queue_id = _apply_key_limit.queue_id and s.held_key is not null and s.state in ('active', 'cancelling')
+        order by s.lo + 0
     );
     if cardinality(v_los) > 0 then
         v_slots := (pgbaton._free_key_slots(v_los, array[queue_id])).slots;
         update only pgbaton.span as s
-        set held_key = null, slot = v_slots[array_position(v_los, s.lo)]
+        set held_key = null, slot = v_slots[width_bucket(s.lo, v_los)]
         where s.lo = any (v_los);
     end if;
     -- The holder of a key that is now full goes back to waiting.

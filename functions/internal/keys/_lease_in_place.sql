@@ -12,15 +12,19 @@ declare
     v_until constant timestamptz := pgbaton._add_interval(at, lease);
     v_spans pgbaton.span[];
 begin
+    if slots is not null then  -- for a binary search
+        select array_agg(u.lo order by u.lo), array_agg(u.slot order by u.lo) into los, slots
+        from unnest(los, slots) as u (lo, slot);
+    end if;
     with leased as (
         update only pgbaton.span as s
         set
             state = 'active',
             slot = coalesce(
-                case when slots is not null then slots[array_position(los, s.lo)] end,
+                case when slots is not null then slots[width_bucket(s.lo, los)] end,
                 case when s.held_key is not null or s.policy = 'exclusive' then 0 end  -- must match _slot
             ),
-            held_key = case when slots is null or slots[array_position(los, s.lo)] is null then s.held_key end,
+            held_key = case when slots is null or slots[width_bucket(s.lo, los)] is null then s.held_key end,
             ready = false,
             attempt = s.attempt + 1,
             lease_token = _lease_in_place.lease_token,

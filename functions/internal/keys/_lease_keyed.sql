@@ -21,11 +21,7 @@ begin
     end if;
     v_free := pgbaton._free_key_slots(los, limited_ids);
     full_los := v_free.full_los;
-    for v_first in 1 .. cardinality(los) by 1000 loop  -- in chunks, because array_position is linear
-        spans := spans || pgbaton._lease_in_place(
-            los[v_first : v_first + 999], worker_id, lease_token, at, lease, v_free.slots[v_first : v_first + 999]
-        );
-    end loop;
+    spans := pgbaton._lease_in_place(los, worker_id, lease_token, at, lease, v_free.slots);
     perform pgbaton._record_key_starts(spans, at, limited_ids);
 end;
 $$;

@@ -39,6 +39,6 @@ begin
     end if;
     return query
     select 0::bigint, s.queue_id, s.singleton_key, null::bigint, null::xid8[] from only pgbaton.span as s
-    where s.lo = any (v_los) and s.lo <> all (v_locked) and s.singleton_key is not null;
+    where s.lo = any (v_los) and s.lo not in (select unnest(v_locked)) and s.singleton_key is not null;
 end;
 $$;

@@ -34,13 +34,13 @@ begin
         select l.job_id, null from lost as l where not l.was_lost_before
         on conflict on constraint suspect_job_pkey do update set cohort = excluded.cohort
     )
-    select array_agg(distinct i.lo) into v_to_split from isolated as i where i.lo < i.hi;
+    select array_agg(distinct i.lo order by i.lo) into v_to_split from isolated as i where i.lo < i.hi;
     if v_to_split is null then
         return spans;
     end if;
 
     foreach v_span in array spans loop
-        if v_span.lo <> all (v_to_split) then
+        if v_to_split[width_bucket(v_span.lo, v_to_split)] is distinct from v_span.lo then
             v_spans := array_append(v_spans, v_span);
             continue;
         end if;

@@ -23,11 +23,14 @@ begin
 
     v_active := array(select s::pgbaton.span from unnest(spans) as s where s.state = 'active');
     v_spent_ids := array(select j.job_id from pgbaton._jobs_of(v_active) as j where j.is_spent);
-    v_spent := array(select s::pgbaton.span from unnest(v_active) as s where s.lo = s.hi and s.lo = any (v_spent_ids));
+    v_spent := array(
+        select s::pgbaton.span from unnest(v_active) as s
+        where s.lo = s.hi and (s.lo in (select unnest(v_spent_ids))) is true
+    );
     perform pgbaton._reinsert_claimable(
         pgbaton._isolate_suspects(array(
             select s::pgbaton.span from unnest(v_active) as s
-            where s.lo < s.hi or s.lo <> all (v_spent_ids)
+            where s.lo < s.hi or s.lo not in (select unnest(v_spent_ids))
         )),
         'unknown_retry', v_now
     );
@@ -42,7 +45,7 @@ begin
         insert into pgbaton.lease_failure (job_id, lease_token, lease_until, failed_at, lane_id, attempt)
         select j.job_id, (j.span).lease_token, (j.span).lease_until, v_now, (j.span).lane_id, (j.span).attempt
         from pgbaton._jobs_of(v_active) as j
-        where j.job_id in (select unnest(v_spent_ids));
+        where (j.job_id in (select unnest(v_spent_ids))) is true;
         -- Names no job: the caller may be restricted to other queues.
         raise notice using errcode = '01B01', message = 'a job lost the lease of its last attempt and failed';
     end if;

@@ -30,10 +30,12 @@ declare
             and not exists (select from pgbaton.job_history_default as h where h.lane_id = l.id offset 0)
             and not exists (select from pgbaton.claimable_span as s where s.lane_id = l.id offset 0)
             and not exists (select from pgbaton.spark_chunk as c where c.queue_id = l.queue_id)
-            and not exists (
-                select from pgbaton.schedule as s
-                where s.queue_id = l.queue_id and s.priority = l.priority and s.job_type = l.job_type
-                    and s.tags @> l.tags
+            and (l.queue_id, l.priority, l.job_type, l.tags) not in (
+                select s.queue_id, s.priority, s.job_type, t.tags
+                from pgbaton.schedule as s
+                cross join lateral (  -- its lane and its ring
+                    values (s.tags), (array(select g.tag from unnest(s.tags) as g (tag) where g.tag !~ '^tenant:'))
+                ) as t (tags)
             )
     );
     v_live record;

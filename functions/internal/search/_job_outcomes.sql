@@ -9,20 +9,21 @@ begin
     select
         i.id, coalesce(h.state, s.state), h.resolution, r.result, r.last_error, coalesce(h.finished_at, s.changed_at)
     from (
-        select u.id, min(u.ordinal) as ordinal from unnest(job_ids) with ordinality as u (id, ordinal)
+        select u.id, min(u.ordinal) as ordinal, u.id in (select unnest(visible_ids)) as is_visible
+        from unnest(job_ids) with ordinality as u (id, ordinal)
         group by u.id
         order by 2
         offset 0
     ) as i
     left join lateral (
         select n.lo, n.state, n.changed_at from pgbaton.span as n
-        where pgbaton._covers(n.lo, n.hi, i.id) and i.id = any (visible_ids)
+        where pgbaton._covers(n.lo, n.hi, i.id) and i.is_visible
         order by n.lo desc
         limit 1
     ) as s on true
     left join lateral (
         select n.state, n.resolution, n.finished_at from pgbaton.job_history as n
-        where pgbaton._covers(n.lo, n.hi, i.id) and s.lo is null and i.id = any (visible_ids)
+        where pgbaton._covers(n.lo, n.hi, i.id) and s.lo is null and i.is_visible
         limit 1
     ) as h on true
     left join lateral (

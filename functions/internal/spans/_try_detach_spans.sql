@@ -11,7 +11,32 @@ language plpgsql volatile
 as $$
 declare
     v_spans pgbaton.span[];
+    v_slice pgbaton.span[];
 begin
+    -- Each table has an index on only one of lo and hi, and searches the other list for each row. So long lists go in
+    -- slices, in lock order.
+    if cardinality(los) > 500 then
+        for v_slice in
+            select pgbaton._try_detach_spans(g.los, g.his, g.lease_tokens, with_recovered)
+            from (
+                select n.slice, array_agg(n.lo) as los, array_agg(n.hi) as his, array_agg(n.token) as lease_tokens
+                from (
+                    select u.*, (row_number() over (order by u.lo) - 1) / 500 as slice
+                    from unnest(los, his, lease_tokens) as u (lo, hi, token)
+                ) as n
+                group by n.slice
+                order by n.slice
+                offset 0
+            ) as g
+        loop
+            if v_slice is null then
+                raise exception using errcode = 'PB000', message = 'a job moved meanwhile';
+            end if;
+            v_spans := array_cat(v_spans, v_slice);
+        end loop;
+        return v_spans;
+    end if;
+
     with locked as materialized (
         -- "is true" keeps the planner from the token index.
         select s.lo, s.hi from pgbaton.span as s
