@@ -35,6 +35,7 @@ DEBIAN_PACKAGES = {
     "npm": "npm",
     "pgbouncer": "pgbouncer",
     "promtool": "prometheus",
+    "valgrind": "valgrind",
 }
 RELOCATABLE = ("curl", "pgbouncer", "promtool")
 OPENJDK = "openjdk=21"
