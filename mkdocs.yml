@@ -55,9 +55,7 @@ nav:
   - Guides:
       - ordering.md
       - tasks.md
-      - task-arguments.md
       - worker.md
-      - hooks.md
       - retries.md
       - batches.md
       - schedules.md

@@ -24,9 +24,8 @@ pytestmark = pytest.mark.slow
 
 DOCS = _assemble.source_root() / "docs"
 PAGES = {
-    "tasks": (DOCS / "tasks.md").read_text("utf-8")
-    + (DOCS / "task-arguments.md").read_text("utf-8").split("## Payload codecs")[0],
-    "hooks": (DOCS / "hooks.md").read_text("utf-8")
+    "tasks": (DOCS / "tasks.md").read_text("utf-8").split("## Payload codecs")[0],
+    "hooks": (DOCS / "worker.md").read_text("utf-8").split("## Hooks")[1]
     + (DOCS / "monitoring.md").read_text("utf-8").split("## Logging and tracing")[1],
 }
 SENTRY_2 = sentry_sdk.consts.VERSION.startswith("2.")

@@ -19,8 +19,9 @@ from pgbaton import Client, _assemble
 pytestmark = pytest.mark.slow
 
 DOCS = _assemble.source_root() / "docs"
-TEXT = "".join((DOCS / name).read_text("utf-8") for name in ("worker.md", "deployment.md"))
-TEXT += (DOCS / "task-arguments.md").read_text("utf-8").split("## Payload codecs")[1]
+TEXT = (DOCS / "worker.md").read_text("utf-8").split("## Hooks")[0]  # hooks: test_tasks_docs.py
+TEXT += (DOCS / "deployment.md").read_text("utf-8")
+TEXT += (DOCS / "tasks.md").read_text("utf-8").split("## Payload codecs")[1]
 
 
 @pytest.fixture
