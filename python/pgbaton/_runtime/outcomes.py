@@ -14,7 +14,7 @@ import logging
 import pickle
 import re
 import traceback
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from decimal import Decimal
@@ -170,6 +170,8 @@ class Failed:
     error_type: str | None = None
     is_requested: bool = False
     """The handler or a rule asked for the retry, so no job's data is suspected."""
+    is_of_members: bool = field(default=False, kw_only=True, compare=False)
+    """The members of an exception group decided it, and no rule for the group."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,6 +183,8 @@ class Released:
     """What else waits for that long."""
     is_immediate: bool = field(default=False, kw_only=True)
     """The handler asked for no wait, and `run_in` only keeps the worker from spinning."""
+    is_of_members: bool = field(default=False, kw_only=True, compare=False)
+    """As in `Failed`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,7 +223,9 @@ def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
     if isinstance(error, Cancelled):
         return Stopped()
     if _is_group(error):
-        return _combined(error, list(_of_members(error, rules or {})))
+        outcomes, is_of_members = _of_group(error, rules or {})
+        outcome = _combined(error, outcomes)
+        return Stopped() if outcome is None else replace(outcome, is_of_members=is_of_members)
     return _ruled(error, ruling_of(error, rules or {}))
 
 
@@ -258,8 +264,8 @@ def is_plain_retry(error: BaseException | None) -> bool:
     return bool(failures) and all(isinstance(one, Retry) for one in failures)
 
 
-def _of_members(group: BaseExceptionGroup[Any], rules: Rules) -> Iterator[Failed | Released]:
-    """The outcome of each member that did not merely stop.
+def _of_group(group: BaseExceptionGroup[Any], rules: Rules) -> tuple[list[Failed | Released], bool]:
+    """The outcome of each member that did not merely stop, and whether each decided its own.
 
     A rule that matches the group decides for all. One for every exception does so only if no
     member is a ruling or has a rule of its own; otherwise it applies to each.
@@ -268,17 +274,18 @@ def _of_members(group: BaseExceptionGroup[Any], rules: Rules) -> Iterator[Failed
     has_own = any(isinstance(one, (Retry, Fail, Snooze, *own)) for one in members_of(group))
     if isinstance(ruling := ruling_of(group, own if has_own else rules), Ruling):
         causes = [one for one in members_of(group) if not isinstance(one, STOPS)]
-        yield from (_ruled(cause, ruling) for cause in causes or [group])
-        return
+        return [_ruled(cause, ruling) for cause in causes or [group]], False
+    outcomes = []
     for member in group.exceptions:
         if _is_group(member):
-            yield from _of_members(member, rules)
+            outcomes += _of_group(member, rules)[0]
         elif not isinstance(member, STOPS):
-            yield _ruled(member, ruling_of(member, rules))
+            outcomes.append(_ruled(member, ruling_of(member, rules)))
+    return outcomes, True
 
 
-def _combined(group: BaseException, outcomes: list[Failed | Released]) -> Outcome:
-    """The gravest outcome with the longest delay, whatever their order."""
+def _combined(group: BaseException, outcomes: list[Failed | Released]) -> Failed | Released | None:
+    """The gravest outcome with the longest delay, whatever their order; None if there is none."""
     snoozes = [one for one in outcomes if isinstance(one, Released)]
     failures = [one for one in outcomes if isinstance(one, Failed)]
     waits = [one.run_in for one in snoozes]
@@ -287,7 +294,7 @@ def _combined(group: BaseException, outcomes: list[Failed | Released]) -> Outcom
         pauses = [one.pause for one in snoozes if one.pause]
         pause = "queue" if "queue" in pauses else next(iter(pauses), None)
         if not snoozes:
-            return Stopped()
+            return None
         longest = max(snoozes, key=lambda one: (not one.is_immediate, seconds_of(one.run_in)))
         return replace(longest, pause=pause)
     failures.sort(key=lambda one: (not one.is_permanent, one.is_requested, one.message))

@@ -155,3 +155,62 @@ def test_run_jobs_does_not_raise_a_retry_from_a_group(client):
 
     job_id = busy.enqueue(client)
     assert testing.run_jobs(client, busy).retried == [job_id]
+
+
+def run_lists(dsn, client, raised, mode="testing", rules=None):
+    """Runs a handler with one task for each job, of which the job "bad" raises."""
+    worker, calls = Worker(dsn), []
+
+    async def send(job):
+        if job.payload == "bad":
+            raise raised
+
+    @worker.batch_handler("mail", max_size=4, rules=rules)
+    async def send_all(jobs):
+        calls.append(len(jobs))
+        async with asyncio.TaskGroup() as tasks:
+            for job in jobs:
+                tasks.create_task(send(job))
+
+    if mode == "testing":
+        testing.run_jobs(client, worker, raise_errors=False)
+    else:
+        worker.run(burst=True)
+    return calls
+
+
+@pytest.mark.parametrize("mode", ["worker", "testing"])
+@pytest.mark.parametrize("raised", [Fail("gone"), KeyError("gone"), Retry("gone")], ids=repr)
+def test_a_group_from_a_list_fails_only_the_job_that_causes_it(dsn, client, mode, raised):
+    client.update_queue("mail", retry_delay=timedelta(0), max_attempts=8)
+    ids = client.enqueue_batch("mail", ["ann", "bad", "bob", "cy"])
+    run_lists(dsn, client, raised, mode, {KeyError: Fail()})
+    jobs = [client.get_job(job_id) for job_id in ids]
+    bad = jobs.pop(1)
+    assert all(job.state == "completed" and job.attempt <= 4 for job in jobs)
+    assert (bad.state, bad.attempt == 8) == ("failed", isinstance(raised, Retry))
+    assert "gone" in bad.error_message
+    assert "gone" in client.job_attempts(ids[0])[-1].error_message
+
+
+@pytest.mark.parametrize("kind", [ExceptionGroup, Exception])
+def test_a_rule_for_the_group_decides_for_the_whole_list(dsn, client, kind):
+    ids = client.enqueue_batch("mail", ["ann", "bad"])
+    assert run_lists(dsn, client, KeyError(), rules={kind: Fail()}) == [2]
+    assert [client.get_job(job_id).state for job_id in ids] == ["failed"] * 2
+
+
+@pytest.mark.parametrize(
+    ("pause", "tenants", "is_paused"),
+    [("tenant", "ab", False), ("tenant", "aa", True), ("queue", "ab", True)],
+)
+def test_a_group_pauses_only_what_the_jobs_of_a_list_share(dsn, client, pause, tenants, is_paused):
+    client.set_tenant_mode("mail")
+    ids = [
+        client.enqueue_job("mail", payload, tenant=tenant)
+        for payload, tenant in zip(["ann", "bad"], tenants, strict=True)
+    ]
+    assert run_lists(dsn, client, Snooze(HOUR, pause=pause)) == [2]
+    assert {(job.state, job.attempt) for job in map(client.get_job, ids)} == {("retry", 0)}
+    client.enqueue_job("mail", "bob", tenant="a")
+    assert run_lists(dsn, client, None) == ([] if is_paused else [1])

@@ -62,6 +62,7 @@ class Batch:
 
     def outcomes(self, of_call: Outcome) -> list[Outcome]:
         """Concludes the runs. If the call did not complete, its outcome is that of each job."""
+        of_call = self._shared(of_call)
         own = self._undecoded | (self._returned if isinstance(of_call, Completed) else {})
         if self._left_out is not None and not _is_retried(self.call.interpret(of_call)):
             own[self._left_out] = Unstarted()
@@ -81,7 +82,7 @@ class Batch:
         """Whether all jobs failed with one error, and any of them may be the cause."""
         called = [run.job.id for run in self._called() if run.job.id not in self._undecoded]
         own = self._returned if isinstance(of_call, Completed) else {}
-        common = self.call.interpret(of_call)
+        common = self.call.interpret(self._shared(of_call))
         outcomes = [own.get(job_id, common) for job_id in called]
         return (
             all(map(is_unexplained, outcomes))
@@ -89,6 +90,22 @@ class Batch:
             and all(run.cancel_reason in (None, "timeout") for run in self._runs)
             and not (self.trial and self.trial.job.id in self._undecoded)
         )
+
+    def _shared(self, of_call: Outcome) -> Outcome:
+        """What the call means for every job.
+
+        An exception group does not say which job each member concerns. So its failure is
+        unexplained until a job is alone, and it pauses only what all the jobs have in common.
+        """
+        if not (isinstance(of_call, Failed | Released) and of_call.is_of_members):
+            return of_call
+        jobs = [run.job for run in self._runs if run.job.id not in self._undecoded]
+        if len(jobs) < 2:
+            return of_call
+        if isinstance(of_call, Failed):
+            return replace(of_call, is_permanent=False, is_requested=False, retry_in=None)
+        scopes = {(job.queue, job.tenant if of_call.pause == "tenant" else None) for job in jobs}
+        return of_call if len(scopes) == 1 else replace(of_call, pause=None)
 
     def _called(self) -> list[Run]:
         return [run for run in self._runs if run.job.id != self._left_out]
