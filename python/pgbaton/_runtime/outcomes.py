@@ -185,6 +185,8 @@ class Released:
     """The handler asked for no wait, and `run_in` only keeps the worker from spinning."""
     is_of_members: bool = field(default=False, kw_only=True, compare=False)
     """As in `Failed`."""
+    instead_of: Failed | None = field(default=None, kw_only=True, compare=False)
+    """The failure in a used process, which counts only if it recurs in a new one."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -137,4 +137,6 @@ def allocate(job):
 def complete_itself(job):
     with psycopg.connect(job.payload["dsn"]) as conn:
         Client(connection=conn).complete_job(job.id, job.payload["stored"], job.lease_token)
+    if job.payload["returned"] == "raise":
+        raise MemoryError("no room for the receipt")
     return job.payload["returned"]

@@ -52,3 +52,18 @@ def test_a_worker_that_may_not_read_jobs_reports_it_too(dsn, client, caplog):
     worker.handler("mail")(complete_itself)
     worker.run(burst=True)
     assert "was dropped, with the result that the handler returned" in caplog.text
+
+
+@pytest.mark.parametrize("process", [False, True])
+def test_an_error_after_the_completion_is_logged(dsn, client, caplog, process):
+    enqueue(client, dsn, None, None)  # so that the process is a used one
+    job_id = enqueue(client, dsn, 1, "raise")
+    worker = Worker(dsn, capacity=1)
+    limit = 4000 << 20 if process else None
+    worker.handler("mail", process=process, memory_limit=limit)(complete_itself)
+    worker.run(burst=True)
+    job = client.get_job(job_id)
+    assert (job.state, job.attempt, job.result) == ("completed", 1, 1)
+    assert caplog.text.count("The error was: MemoryError: no room for the receipt") == 1
+    assert 'raise MemoryError("no room for the receipt")' in caplog.text
+    assert "starts again" not in caplog.text

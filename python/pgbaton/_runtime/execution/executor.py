@@ -178,9 +178,7 @@ class Executor:
             self._finished = self._finished or FinishedRun(run.lifespan_state, run.worker_id)
             set_run(run.job, self._finished)
         if run.is_lost:
-            self._log.job(
-                logging.WARNING, "dropped", run.job, "lost its lease: its outcome is dropped"
-            )
+            self._log.dropped(run.job, " lost its lease: its outcome is dropped", outcome)
         else:
             self._reporter.add(slot, run, outcome)
         if not next_has_started and not (slot.runs and isinstance(outcome, Completed)):

@@ -28,7 +28,6 @@ from pgbaton._runtime.outcomes import (
     Outcome,
     Released,
     Stopped,
-    log,
     of_error,
     of_result,
     packed,
@@ -44,6 +43,7 @@ from pgbaton._runtime.system.output import buffer_by_line, flush_output
 from pgbaton._util.signals import STOP_SIGNALS, StopHandler, restart_system_calls
 
 CONTEXT = multiprocessing.get_context("spawn")
+NO_MEMORY = Failed("the handler ran out of memory")
 
 
 class Child:
@@ -178,16 +178,9 @@ class Processes:
         may_repeat = limit is not None and not child.is_fresh
         outcome = self._run_in(child, run)
         if may_repeat and child.is_exhausted and not (run.cancel_reason or self._is_closed):
-            log.warning(
-                "job %s of queue %s starts again in a new process, since one that had run other"
-                " jobs died or ran out of memory",
-                run.job.id,
-                run.job.queue,
-                extra={"pgbaton_event": "new process", "job_id": run.job.id},
-            )
             with self._lock:
                 self._released.append(run.job.id)
-            return Released()
+            return Released(instead_of=outcome if isinstance(outcome, Failed) else NO_MEMORY)
         return outcome
 
     def _needs_fresh(self, job_id: int) -> bool:

@@ -99,9 +99,9 @@ class Reporter:
             message = f"{answer.verdict}, so its outcome {type(outcome).__name__} was dropped"
             if isinstance(outcome, Completed) and outcome.result is not None:
                 message += ", with the result that the handler returned"
-            self._context.log.problem(
-                logging.WARNING, "dropped", run.job, message, verdict=answer.verdict
-            )
+            elif not isinstance(outcome, Completed) and answer.state is JobState.COMPLETED:
+                message += ", since the job is already completed"
+            self._context.log.dropped(run.job, f": {message}", outcome, verdict=answer.verdict)
 
     async def send_alone(self, sent: Sequence[Pending]) -> None:
         """Without a claim. Outcomes that the database refuses are found by bisection."""
@@ -163,6 +163,12 @@ class Reporter:
             self.counts[kind] += 1
         if isinstance(outcome, Failed) and kind != "stopped":
             self._failure_hooks.notify(run.job, outcome, is_final=kind == "failed")
+        elif isinstance(outcome, Released) and outcome.instead_of and kind != "stopped":
+            message = (
+                "starts again in a new process, since one that had run other jobs died or ran out"
+                " of memory"
+            )
+            self._context.log.job(logging.WARNING, "new process", run.job, message)
         elif log.isEnabledFor(logging.DEBUG):
             self._context.log.job(
                 logging.DEBUG, "ended", run.job, f"ended: {type(outcome).__name__}"

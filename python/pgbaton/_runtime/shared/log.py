@@ -8,7 +8,7 @@ from typing import Any
 
 import psycopg
 
-from pgbaton._runtime.outcomes import Failed, can_be_logged, is_plain_retry
+from pgbaton._runtime.outcomes import Failed, Outcome, Released, can_be_logged, is_plain_retry
 from pgbaton._util.log_filter import Block
 from pgbaton._util.text import sentence
 from pgbaton.models import ClaimedJob, OnExhausted, QueueInfo, elapsed
@@ -38,6 +38,15 @@ class EventLog:
         """Logs a problem with storing the job's outcome."""
         log.log(level, "%s: %s", _name(job), message, extra=self._fields(event, job) | more)
 
+    def dropped(self, job: ClaimedJob, why: str, outcome: Outcome, **more: str) -> None:
+        """`why` follows the job's name. The log is the only trace of a failure that is dropped."""
+        failed = outcome.instead_of if isinstance(outcome, Released) else outcome
+        error, report = _traceback_of(failed) if isinstance(failed, Failed) else (None, "")
+        if isinstance(failed, Failed):
+            why += f". The error was: {failed.message}"
+        extra = self._fields("dropped", job) | more
+        log.warning("%s%s%s", _name(job), why, report, extra=extra, exc_info=error)
+
     def dropped_result(self, job: ClaimedJob) -> None:
         """Warns once for each queue and job type, since one handler may serve many tasks."""
         if (job.queue, job.job_type) not in self._dropping_results:
@@ -53,14 +62,13 @@ class EventLog:
     def failure(self, job: ClaimedJob, failed: Failed, is_final: bool) -> None:
         most = "" if job.max_attempts is None else f" of {job.max_attempts}"
         what = f"failed{' permanently' if is_final else ''}, attempt {job.attempt}{most}"
-        error = failed.error if failed.error is not None and can_be_logged(failed.error) else None
-        has_traceback = error is not None and error.__traceback__ is not None
+        error, report = _traceback_of(failed)
         log.log(
             logging.ERROR if is_final else logging.WARNING,
             "%s %s%s",
             _name(job),
             f"{what}: {failed.message}",
-            Block(f"\n{failed.report}") if failed.report and not has_traceback else "",
+            report,
             extra=self._fields("failed", job),
             exc_info=None if is_plain_retry(error) and not is_final else error,
         )
@@ -100,6 +108,13 @@ class EventLog:
             "attempt": job.attempt,
             "max_attempts": job.max_attempts,
         }
+
+
+def _traceback_of(failed: Failed) -> tuple[BaseException | None, Block | str]:
+    """The exception to log, and its traceback as text if it does not carry one."""
+    error = failed.error if failed.error is not None and can_be_logged(failed.error) else None
+    has_traceback = error is not None and error.__traceback__ is not None
+    return error, Block(f"\n{failed.report}") if failed.report and not has_traceback else ""
 
 
 def _name(job: ClaimedJob) -> str:
