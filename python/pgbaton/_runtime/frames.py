@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sysconfig
 from pathlib import Path
-from traceback import FrameSummary, TracebackException, extract_tb
+from traceback import FrameSummary, TracebackException, extract_tb, walk_tb
 
 OURS = f"{Path(__file__).parent.parent}{os.sep}"
 STANDARD_LIBRARY = f"{sysconfig.get_path('stdlib')}{os.sep}"
@@ -21,6 +21,22 @@ def location_of(error: BaseException) -> FrameSummary | None:
         called = [frame for frame in frames if _package(frame) not in CALLERS]
         own = [frame for frame in called if _package(frame) == _package(called[0])]
     return own[-1] if own else None
+
+
+def cause_of(error: BaseException) -> BaseException | None:
+    """What it was raised from or given as its message, or what its raiser had caught.
+
+    An exception that the caller of the handler was handling meanwhile is no cause.
+    """
+    if error.__cause__ is not None:
+        return error.__cause__
+    if error.args and isinstance(error.args[0], BaseException):
+        return error.args[0]
+    context = None if error.__suppress_context__ else error.__context__
+    if context is None or context.__traceback__ is None:
+        return None
+    catcher = context.__traceback__.tb_frame
+    return context if any(frame is catcher for frame, _ in walk_tb(error.__traceback__)) else None
 
 
 def is_raised_by_us(error: BaseException) -> bool:

@@ -23,7 +23,7 @@ from typing import Any, Literal, TypeAlias, TypeGuard
 from pgbaton._client.tracing import type_name
 from pgbaton._runtime import timing
 from pgbaton._runtime.delays import PASSED_DELAY, Delay, retry_interval, seconds_of, snooze_interval
-from pgbaton._runtime.frames import location_of, report_of
+from pgbaton._runtime.frames import cause_of, location_of, report_of
 from pgbaton._serde.arguments import (
     Interval,
     argument,
@@ -40,6 +40,12 @@ LONG_NUMBER = re.compile(r"(?<!\d)\d{1000}|\d[eE][+-]?\d{3,}(?:[,\]}\s]|$)")
 WORK_DONE = "the handler's work was done"
 UNSTORED = f"{WORK_DONE}, but its result could not be stored"
 """Also the note of an exception that was raised while a result was encoded."""
+GAVE_UP = "the handler gave up"
+ASKED_FOR_RETRY = "the handler asked for a retry"
+CAUSED_BY = "; caused by "
+ONLY_A_REPR = re.compile(r"\w*[\[(]?<[\w.]+(?: object)? at 0x[0-9a-fA-F]+[^<>]*>[\])]?")
+"""The message of a wrapper, such as `RetryError[<Future at 0x7f01 raised OSError>]`."""
+MAX_CAUSES = 10
 NOT_AWAITED = "the handler returned a coroutine, which never ran: await it in an `async def`"
 
 
@@ -57,9 +63,7 @@ class Retry(Exception):
         TypeError, ValueError: `after` is no delay, or longer than 100 years.
     """
 
-    def __init__(
-        self, message: str = "the handler asked for a retry", *, after: Delay | None = None
-    ) -> None:
+    def __init__(self, message: str = ASKED_FOR_RETRY, *, after: Delay | None = None) -> None:
         super().__init__(message)
         if after is not None:
             seconds_of(after)  # raises what is wrong with it
@@ -75,7 +79,7 @@ class Fail(Exception):
             as any other exception.
     """
 
-    def __init__(self, message: str = "the handler gave up", *, permanent: bool = True) -> None:
+    def __init__(self, message: str = GAVE_UP, *, permanent: bool = True) -> None:
         super().__init__(message)
         self.permanent = permanent
 
@@ -389,11 +393,41 @@ def can_be_logged(error: BaseException) -> bool:
 
 
 def message_of(error: BaseException, with_place: bool = True) -> str:
-    """For example `ValueError: no funds (shop.py:12 in charge)`."""
+    """For example `ValueError: no funds (shop.py:12 in charge)`.
+
+    If the exception's own message says nothing, the nearest cause that has one follows.
+    """
+    text = _text_of(error)
+    if _is_telling(text) or not (causes := _causes_of(error)):
+        return _described(error, text, with_place)
+    cause = next((one for one in causes if _is_telling(_text_of(one))), causes[0])
+    own = _described(error, "" if ONLY_A_REPR.fullmatch(text) else text, with_place)
+    return own + CAUSED_BY + _described(cause, _text_of(cause), with_place)
+
+
+def _text_of(error: BaseException) -> str:
     try:
-        text = str(error)
+        return str(error)
     except Exception as broken:  # its __str__ is the handler's code too
-        text = f"its message cannot be read: {broken!r}"
+        return f"its message cannot be read: {broken!r}"
+
+
+def _is_telling(text: str) -> bool:
+    return text not in ("", GAVE_UP, ASKED_FOR_RETRY) and not ONLY_A_REPR.fullmatch(text)
+
+
+def _causes_of(error: BaseException) -> list[BaseException]:
+    """The chain of its causes, nearest first, up to a cancellation such as that of a timeout."""
+    chain = [error]
+    while len(chain) <= MAX_CAUSES:
+        members = [one for one in members_of(cause_of(chain[-1])) if not isinstance(one, STOPS)]
+        if not members or any(members[0] is one for one in chain):
+            break
+        chain.append(members[0])
+    return chain[1:]
+
+
+def _described(error: BaseException, text: str, with_place: bool) -> str:
     if isinstance(error, Retry | Fail):
         return cleaned(text)
     if vars(error).get("__notes__") == [UNSTORED]:

@@ -12,6 +12,7 @@ from typing import Any
 from django.conf import settings
 from django.utils import timezone
 
+from pgbaton._runtime.outcomes import CAUSED_BY
 from pgbaton.django._framework import TaskError
 from pgbaton.models import JobAttempt
 
@@ -44,8 +45,10 @@ def stored_error(message: str, stack: str | None = None) -> TaskError:
 
 def _class_path(message: str, stack: str | None) -> str:
     """Messages are like `ValueError: no funds (shop.py:12 in charge)`; Fail's has no class."""
-    found = re.search(rf"^[\w.<>]+(?=: {re.escape(message)}\n?\Z)", stack or "", re.M)
-    found = found or re.match(r"[A-Za-z_][\w.<>]*(?=:|$| \()", message)
+    own = message.partition(CAUSED_BY)[0]
+    texts = f"{re.escape(message)}|{re.escape(own)}"
+    found = re.search(rf"^[\w.<>]+(?=: (?:{texts})\n?\Z)", stack or "", re.M)
+    found = found or re.match(r"[A-Za-z_][\w.<>]*(?=:|$| \()", own)
     name = found[0] if found else "Exception"
     if "." in name:
         return name
