@@ -19,6 +19,8 @@ DAY = 86400
 YEAR = 360 * DAY
 """As PostgreSQL compares intervals."""
 LONGEST = 100 * YEAR
+EARLIEST_UNIX_TIME = 10**9
+"""A bare number from here on is a time after 2001, and not a wait of more than 31 years."""
 PASSED_DELAY = timedelta(seconds=timing.PASSED_DELAY)
 FORMS = "a timedelta, an aware datetime, a Retry-After header, or text as '90 seconds'"
 
@@ -94,14 +96,21 @@ def _parsed(delay: Delay) -> float | datetime:
         instant(delay)  # raises if it is naive
         return delay
     if not isinstance(delay, str):
-        if type(delay) in (int, float) and abs(delay) <= LONGEST:
+        if type(delay) in (int, float) and abs(delay) < EARLIEST_UNIX_TIME:
             check_duration(delay)  # says how to write it
         raise wrong_type(delay, "a delay", FORMS)
     interval(delay)  # raises if it is ambiguous
-    for parse in (_iso_duration, _duration, _http_date, _iso_instant):
-        with suppress(ValueError, LookupError, OverflowError):
+    for parse in (_unix_time, _iso_duration, _duration, _http_date, _iso_instant):
+        with suppress(ValueError, LookupError, OverflowError, OSError):
             return parse(delay)
     raise ValueError(f"{reprlib.repr(delay)} is not a delay: pass {FORMS}")
+
+
+def _unix_time(text: str) -> datetime:
+    """Some servers send one as their Retry-After."""
+    if not re.fullmatch(NUMBER, text.strip()) or float(text) < EARLIEST_UNIX_TIME:
+        raise ValueError(text)
+    return datetime.fromtimestamp(float(text), UTC)
 
 
 def _duration(text: str) -> float:

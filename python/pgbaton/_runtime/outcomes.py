@@ -55,7 +55,8 @@ class Retry(Exception):
     It costs an attempt. When none is left, the job is failed.
 
     Args:
-        message (str): what went wrong, for the operator.
+        message (str): what went wrong, for the operator. A timedelta or an aware datetime is taken
+            as `after`, unless that is given.
         after (timedelta | datetime | str): wait before the next attempt, as for `Snooze`, but zero
             means at once. Default: the job's or the queue's delay.
 
@@ -63,7 +64,18 @@ class Retry(Exception):
         TypeError, ValueError: `after` is no delay, or longer than 100 years.
     """
 
-    def __init__(self, message: str = ASKED_FOR_RETRY, *, after: Delay | None = None) -> None:
+    def __init__(
+        self, message: str | timedelta | datetime = ASKED_FOR_RETRY, *, after: Delay | None = None
+    ) -> None:
+        if after is None and isinstance(message, timedelta | datetime):
+            try:
+                seconds_of(message)
+            except ValueError as refusal:
+                log.warning(
+                    "Retry takes %s as its message, and not as a delay: %s", message, refusal
+                )
+            else:
+                message, after = ASKED_FOR_RETRY, message
         super().__init__(message)
         if after is not None:
             seconds_of(after)  # raises what is wrong with it

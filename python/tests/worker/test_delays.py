@@ -34,6 +34,7 @@ POINTS = {
     "RFC 850": lambda at: at.strftime("%A, %d-%b-%y %H:%M:%S GMT"),
     "asctime": lambda at: at.ctime(),
     "ISO 8601": lambda at: at.isoformat(),
+    "Unix time": lambda at: f" {at.timestamp():.0f}",
 }
 
 
@@ -169,3 +170,21 @@ def test_a_burst_and_a_test_stay_for_a_snooze_of_zero(dsn, client, how, pause):
 
     worker.run(burst=True) if how == "burst" else run_jobs(client, worker)
     assert client.get_job(job_id).state == "completed"
+
+
+def test_only_a_bare_number_of_more_than_31_years_is_a_unix_time():
+    assert seconds_of("999999999") == 999_999_999
+    assert seconds_of("1000000000") < 0
+    assert seconds_of("1000000000 seconds") == 10**9
+    with pytest.raises(TypeError, match="an aware datetime"):
+        Snooze(1_800_000_000)
+
+
+def test_a_delay_in_place_of_the_message_of_a_retry_is_its_delay(caplog):
+    assert of_error(Retry(HOUR)) == of_error(Retry(after=HOUR))
+    assert pickle.loads(pickle.dumps(Retry(HOUR))).after == HOUR  # noqa: S301
+    assert of_error(Retry(datetime(2020, 1, 1, tzinfo=UTC))).retry_in == FLOOR
+    assert (str(both := Retry(HOUR, after="5")), both.after) == ("1:00:00", "5")
+    assert Retry("60").after is None
+    assert Retry(datetime(2030, 1, 1)).after is None
+    assert "not as a delay" in caplog.text
