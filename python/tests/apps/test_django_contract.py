@@ -258,3 +258,14 @@ def test_only_a_run_that_does_not_fit_is_a_leftover(periodic, shop, name, kwargs
     age_schedules(shop, "3 years")
     assert burst().completed == is_removed
     assert client.get_job(job_id).state == ("failed" if is_removed else "pending")
+
+
+def test_an_error_that_is_stored_with_its_cause_keeps_its_class():
+    from pgbaton._runtime.outcomes import of_error
+    from pgbaton.django._results import stored_error
+
+    for error in (Fail(), ConnectionError()):
+        error.__cause__ = KeyError("sku")
+        failed = of_error(error)
+        assert "KeyError: 'sku'" in failed.message
+        assert stored_error(failed.message, failed.report).exception_class is type(error)
