@@ -9,7 +9,7 @@ create or replace function pgbaton._narrow_filter(
 language plpgsql volatile
 as $$
 declare
-    v_shared constant jsonb := jsonb_path_query_array(subscriptions, '$[*] ? (!exists (@.queue ? (@ != null)))');
+    v_shared jsonb := '[]';  -- the entries without a queue
     v_queue pgbaton.queue;
     v_group record;
     v_entry record;
@@ -22,21 +22,23 @@ declare
     v_takes_new_types boolean;
     v_wait interval;
     v_lists integer;
-    v_queue_ids integer[];
-    v_narrowed jsonb[];  -- parallel to v_queue_ids
+    v_members text[];  -- of a JSON object; adding each to types_by_queue would copy it for each queue
 begin
+    if queues is null then
+        v_shared := jsonb_path_query_array(subscriptions, '$[*] ? (!exists (@.queue ? (@ != null)))');
+    end if;
     for v_group in
         select q.queue, g.entries
         from (
-            select e.value ->> 'queue' as name, jsonb_agg(e.value order by e.ordinal) as entries
-            from jsonb_array_elements(subscriptions) with ordinality as e (value, ordinal)
+            select e.value ->> 'queue' as name, jsonb_agg(e.value) as entries
+            from (select jsonb_array_elements(subscriptions) as value) as e
             group by 1
             having bool_or(e.value ?| '{except,max_wait}')
         ) as g
         cross join lateral (
             select n as queue from pgbaton.queue as n where n.name = g.name and not n.is_paused offset 0
         ) as q
-        where queues is null or g.name in (select unnest(queues))
+        where queues is null or g.name = any (queues)
     loop
         v_queue := v_group.queue;
         v_all_types := array(
@@ -99,12 +101,10 @@ begin
             continue when not exists (select unnest(v_all_types) except select unnest(v_open_types));
             wait := least(wait, '1 second');
         end if;
-        v_queue_ids := array_append(v_queue_ids, v_queue.id);
-        v_narrowed := array_append(v_narrowed, to_jsonb(v_open_types));
+        v_members := array_append(v_members, format('"%s": %s', v_queue.id, to_json(v_open_types)));
     end loop;
-    if v_queue_ids is not null then
-        select coalesce(types_by_queue, '{}') || jsonb_object_agg(n.id, n.types) into types_by_queue
-        from unnest(v_queue_ids, v_narrowed) as n (id, types);
+    if v_members is not null then
+        types_by_queue := coalesce(types_by_queue, '{}') || ('{' || array_to_string(v_members, ',') || '}')::jsonb;
     end if;
 end;
 $$;
