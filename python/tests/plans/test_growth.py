@@ -39,8 +39,11 @@ ALWAYS_ROWS = [
 ]
 ALWAYS_INSTRUCTIONS = ["retry_jobs (standard)", "report_and_claim of many queues"]
 REPEATED_FOR_EACH_ID = {"job_statuses"}
-# The C functions that search or copy arrays and JSON.
-SCANS = re.compile(r"ExecEvalScalarArrayOp|array_|Array|.*mem(cpy|move)|.*Jsonb")
+# The C functions that search, unnest or copy arrays and JSON.
+SCANS = re.compile(
+    r"ExecEvalScalarArrayOp|array_(?!cmp)|Array|FunctionNext|texteq|.*mem(cpy|move)"
+    r"|JsonbDeepContains|JsonbIteratorNext|findJsonbValueFromContainer"
+)
 # These search arrays whose length has a fixed limit above MANY.
 SHORT_SCANS = {
     "enqueue_jobs (tenants)",  # the first 100 labels of the call
@@ -179,10 +182,10 @@ def test_instructions_grow_at_most_in_proportion(grown: Grown) -> None:
     faults = []
     for name in names:
         few, many = counts[name, "small"], counts[name, "large"]
-        # What the scans need beyond 25 times as much. At a hundredth of the growth, they would
-        # equal the rest of the work at 100 times MANY.
-        excess = Counter({f: n - 25 * few[f] for f, n in many.items() if few[f] and SCANS.match(f)})
-        allowed = max((many.total() - few.total()) // 100, 5 * MANY**2)
+        # What the scans need beyond linear growth. At the allowed share, they would equal the rest
+        # of the work at 200 times MANY.
+        excess = Counter({f: n - 12 * few[f] for f, n in many.items() if few[f] and SCANS.match(f)})
+        allowed = max((many.total() - few.total()) // 200, 5 * MANY**2)
         is_short = bool({name, name.split()[0]} & SHORT_SCANS)
         if many.total() > 15 * few.total() or ((+excess).total() > allowed and not is_short):
             faults.append(f"{name}: {few.total():,} to {many.total():,}, {excess.most_common(3)}")
