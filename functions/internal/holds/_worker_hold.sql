@@ -49,8 +49,8 @@ begin
     elsif exists (
         select from pgbaton.held_span as s
         where case
-            when s.worker_id = any (v_live.subscribers) then true
-            when s.queue_id = lane.queue_id and s.worker_id <> all (v_live.others)
+            when s.worker_id in (select unnest(v_live.subscribers)) then true
+            when s.queue_id = lane.queue_id and s.worker_id not in (select unnest(v_live.others))
                 then (select l.job_type = lane.job_type from pgbaton.lane as l where l.id = s.lane_id)
                     and pgbaton._silent_since(s.worker_id, s.queue_id, s.claimed_at, at) is null
         end
