@@ -179,6 +179,7 @@ class Worker:
         check_coder("encode", encode)
         check_coder("decode", decode)
         self._coding = Coding(encode, decode)
+        self._function_of: Callable[[Task[..., Any]], Callable[[RunningJob], Any]] = _function_of
         self.worker_id = worker_id or default_worker_id()
         self._is_named = worker_id is not None
         self._pid = os.getpid()
@@ -385,9 +386,6 @@ class Worker:
         for schedule in task.schedules:
             add_timer(self._hooks.timers, task.queue, schedule, task.job(**schedule.arguments))
         self._added.append(task.function)
-
-    def _function_of(self, task: Task[..., Any]) -> Callable[[RunningJob], Any]:
-        return task.run_async if task.is_async else task.run_sync
 
     def around(self, hook: Function) -> Function:
         """Decorates a hook around each attempt of each handler.
@@ -597,6 +595,10 @@ class Worker:
         return replace(
             settings, dsn=dsn, worker_id=self.worker_id, listen_dsn=listen_dsn, burst=burst
         )
+
+
+def _function_of(task: Task[..., Any]) -> Callable[[RunningJob], Any]:
+    return task.run_async if task.is_async else task.run_sync
 
 
 def _capacities(given: Mapping[str, int] | None) -> dict[str, int]:

@@ -96,7 +96,9 @@ def run(
     if reload and run_reloading():
         return
     found = load_worker(worker)
-    with hint_at_database(dsn or found._dsn):
+    from pgbaton._worker_internals import WorkerInternals  # other commands need no event loop
+
+    with hint_at_database(dsn or WorkerInternals(found).dsn):
         counts = found.run(dsn or None, burst=burst, health=health)
     if found.needs_restart:
         restart()

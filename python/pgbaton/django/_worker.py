@@ -12,6 +12,7 @@ from django.utils.module_loading import autodiscover_modules, import_string
 from pgbaton._runtime.handlers.hooks import Failure
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._serde.arguments import argument
+from pgbaton._worker_internals import WorkerInternals
 from pgbaton.django._connections import close_connections, dsn_of, pool_size, problem_of
 from pgbaton.django._framework import InvalidTaskBackend, normalize_json, task_backends
 from pgbaton.django.tasks import DECLARED, PgbatonBackend, PgbatonTask, job_of
@@ -58,7 +59,7 @@ def make_worker(
     if closes_connections:
         worker.around(close_connections)
         # Connections that Django keeps open would prevent dropping a test database.
-        worker._hooks.at_thread_end.append(connections.close_all)
+        WorkerInternals(worker).hooks.at_thread_end.append(connections.close_all)
 
     prepare = _preparation(ours)
     autodiscover_modules("tasks")
@@ -90,19 +91,19 @@ def make_worker(
                 worker.handler(queue, path, timeout=task.timeout, rules=rules)(run)
             if (task.backend, task.queue_name) == (backend, queue):
                 _add_schedules(worker, task)
-        for handler in worker._handlers.of_queue(queue):
-            worker._checks[id(handler)] = ours._check_arguments
+        WorkerInternals(worker).check_arguments_with(queue, ours._check_arguments)
     if prepare:
         prepare(worker)
     return worker
 
 
 def _add_schedules(worker: Worker, task: PgbatonTask[..., Any]) -> None:
+    timers = WorkerInternals(worker).hooks.timers
     for schedule in schedules_of(task.schedule):
         with argument(f"the schedule of {task.module_path}"):
             arguments = normalize_json(schedule.arguments)
             signature_of(task.func).bind(*[None] * task.takes_context, **arguments)
-        add_timer(worker._hooks.timers, task.queue_name, schedule, job_of(task, [], arguments))
+        add_timer(timers, task.queue_name, schedule, job_of(task, [], arguments))
 
 
 def _fit_to_pool(options: dict[str, Any], queues: list[str]) -> None:

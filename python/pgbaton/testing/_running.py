@@ -29,6 +29,7 @@ from pgbaton._runtime.outcomes import (
 from pgbaton._runtime.reporting.reporter import REFUSALS
 from pgbaton._runtime.reporting.translation import count_of, failure_instead, report_of
 from pgbaton._runtime.shared.log import EventLog
+from pgbaton._worker_internals import WorkerInternals
 from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
 from pgbaton.models import Exchange, JobState, ReportedJob
 from pgbaton.schedules import Declaration
@@ -81,9 +82,10 @@ class Running:
 
     def __init__(self, target: Target, worker: Worker, raise_errors: bool, state: Any) -> None:
         self._target = target
-        self._handlers = worker._handlers
-        self._hooks = worker._hooks
-        self._settings = worker._settings
+        internals = WorkerInternals(worker)
+        self._handlers = internals.handlers
+        self._hooks = internals.hooks
+        self._settings = internals.settings
         self._raises = raise_errors
         self._state = state
         self._ran = Ran()

@@ -30,6 +30,7 @@ from pgbaton._runtime.supervisor import Supervisor
 from pgbaton._runtime.system.memory import resident_memory
 from pgbaton._runtime.system.output import buffer_by_line, flush_files, flush_output
 from pgbaton._runtime.system.restart import finalize
+from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.child.log_forwarder import LogForwarder
 from pgbaton.spark._work.child.threads import Threads
 from pgbaton.spark._work.child.timeouts import Timeouts
@@ -219,7 +220,7 @@ class Child:
                 request = self._pipe.recv() if self._pipe.poll(SAMPLE_SECONDS) else None
                 if request == "stop":
                     break
-                if self._has_started and (run := worker._supervisor) is not None:
+                if self._has_started and (run := WorkerInternals(worker).supervisor) is not None:
                     post(run.loop, self._sample, run)
                     if request == "retire":
                         post(run.loop, run.lifecycle.retire, "has nothing to run")

@@ -16,6 +16,7 @@ from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.claiming.subscriptions import list_options
 from pgbaton._runtime.handlers.batch import jobs_per_slot
 from pgbaton._runtime.handlers.hooks import is_asynchronous
+from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.shared.plan import Capacities
 from pgbaton.spark._work.shared.shipping import is_importable
 from pgbaton.spark._work.values.worker import SparkWorker
@@ -61,11 +62,11 @@ class WorkerSpec:
 
     def list_subscriptions(self) -> Iterator[Subscription]:
         """Those by which the worker waits for its lists to fill; none without max_wait."""
-        worker = self.build("", "lists")
-        settings = worker._settings
+        worker = WorkerInternals(self.build("", "lists"))
+        settings = worker.settings
         for queue in self.queues:
             own = replace(settings, capacity=settings.queue_capacity.get(queue, settings.capacity))
-            for job_type, handler in worker._handlers.by_job_type(queue).items():
+            for job_type, handler in worker.handlers.by_job_type(queue).items():
                 if options := list_options(handler, own):
                     subscription = NarrowedSubscription((queue, job_type))
                     subscription.options = options
@@ -73,17 +74,17 @@ class WorkerSpec:
 
     def capacities(self) -> Capacities:
         """Those of its worker, in jobs that could be claimed apart."""
-        worker = self.build("", "capacities")
-        own = worker._settings.queue_capacity
+        worker = WorkerInternals(self.build("", "capacities"))
+        own = worker.settings.queue_capacity
         groups: dict[tuple[str, ...], int] = {(queue,): capacity for queue, capacity in own.items()}
         if shared := tuple(queue for queue in self.queues if queue not in own):
-            groups[shared] = worker._settings.capacity
-        [handler, *_] = worker._handlers.by_job_type(self.queues[0]).values()
+            groups[shared] = worker.settings.capacity
+        [handler, *_] = worker.handlers.by_job_type(self.queues[0]).values()
         return {queues: size * jobs_per_slot(handler, size) for queues, size in groups.items()}
 
     def check(self, worker_id: str) -> None:
         """Raises what every task, or every attempt, would raise."""
-        self.build("", worker_id)._settings_of_run("", burst=False)
+        WorkerInternals(self.build("", worker_id)).check()
         if not isinstance(self.handler, Task) and (why := _refusal(self.handler, None)):
             raise TypeError(
                 f"handler cannot be called with {'a list of jobs' if self.is_batch else 'a job'}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable
 from copy import copy
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any, NoReturn
 
 from pyspark.sql.types import DataType
@@ -14,6 +14,7 @@ from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.handlers.coding import Coding, set_payload
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import NOT_AWAITED, Fail, UnstorableResult
+from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.values.payloads import DecimalLoader, Mismatch, typed
 from pgbaton.spark._work.values.results import builtin, result_text
 from pgbaton.spark._work.values.row_results import rows_as_dicts
@@ -26,14 +27,19 @@ class SparkWorker(Worker):
 
     def __init__(self, dsn: Dsn, *, payload_type: DataType | None = None, **options: Any) -> None:
         super().__init__(dsn, **options)
-        self._coding = SparkCoding(self._coding.encode, self._coding.decode, payload_type)
-        self._settings = replace(self._settings, retry_unstorable=False, keep_retry_stacks=True)
-        if payload_type is not None:
-            self._settings = replace(self._settings, jsonb_loader=DecimalLoader)
+        internals = WorkerInternals(self)
+        internals.customize(
+            lambda own: SparkCoding(own.encode, own.decode, payload_type),
+            _function_of,
+            retry_unstorable=False,
+            keep_retry_stacks=True,
+            jsonb_loader=internals.settings.jsonb_loader if payload_type is None else DecimalLoader,
+        )
 
-    def _function_of(self, task: Task[..., Any]) -> Callable[[RunningJob], Any]:
-        call = TaskCall(task)
-        return call.run_async if task.is_async else call.run_sync
+
+def _function_of(task: Task[..., Any]) -> Callable[[RunningJob], Any]:
+    call = TaskCall(task)
+    return call.run_async if task.is_async else call.run_sync
 
 
 @dataclass(frozen=True)

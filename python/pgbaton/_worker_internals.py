@@ -1,0 +1,73 @@
+"""All that the rest of the package may use of a `Worker` beyond its public methods."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+from pgbaton._connection.policy import Dsn
+from pgbaton._leftovers import ArgumentCheck
+from pgbaton._runtime.handlers.coding import Coding
+from pgbaton._runtime.handlers.hooks import Hooks
+from pgbaton._runtime.handlers.routing import Handlers
+from pgbaton._runtime.jobs.run import RunningJob
+from pgbaton._runtime.settings import Settings
+from pgbaton._runtime.supervisor import Supervisor
+from pgbaton.tasks import Task
+from pgbaton.worker import Worker
+
+
+class WorkerInternals:
+    """Django, Spark, `testing` and the commands use this instead of a worker's private fields."""
+
+    def __init__(self, worker: Worker) -> None:
+        self._worker = worker
+
+    @property
+    def dsn(self) -> Dsn | None:
+        return self._worker._dsn
+
+    @property
+    def settings(self) -> Settings:
+        return self._worker._settings
+
+    @property
+    def handlers(self) -> Handlers:
+        return self._worker._handlers
+
+    @property
+    def hooks(self) -> Hooks:
+        """Also the timers, and what runs when a thread ends. Add to them before the worker runs."""
+        return self._worker._hooks
+
+    @property
+    def supervisor(self) -> Supervisor | None:
+        """None unless the worker is running."""
+        return self._worker._supervisor
+
+    def check(self) -> None:
+        """Raises what `run` would raise about the handlers and options."""
+        self._worker._settings_of_run("", burst=False)
+
+    def check_arguments_with(self, queue: str, check: ArgumentCheck) -> None:
+        """Tells the check for leftovers which payloads the queue's present handlers can run."""
+        for handler in self.handlers.of_queue(queue):
+            self._worker._checks[id(handler)] = check
+
+    def customize(
+        self,
+        coding: Callable[[Coding], Coding],
+        function_of: Callable[[Task[..., Any]], Callable[[RunningJob], Any]],
+        **settings: Any,
+    ) -> None:
+        """Call it before any handler is added.
+
+        Args:
+            coding: makes the coding of payloads and results from the user's.
+            function_of: the handler that runs a task.
+            settings: fields of `Settings` that `Worker` has no argument for.
+        """
+        self._worker._coding = coding(self._worker._coding)
+        self._worker._function_of = function_of
+        self._worker._settings = replace(self.settings, **settings)
