@@ -207,7 +207,7 @@ class Worker:
             claim_ahead=min(claim_ahead, 10_000),
         )
         self._handlers = Handlers()
-        self._added: list[Callable[..., Any]] = []
+        self._added: dict[tuple[str, str], Callable[..., Any]] = {}  # by queue and task name
         self._checks: dict[int, ArgumentCheck] = {}  # by the id of a Handler
         self._hooks = Hooks()
         self._supervisor: Supervisor | None = None  # while it runs
@@ -366,7 +366,7 @@ class Worker:
     def _add(self, task: Task[..., Any]) -> None:
         if not isinstance(task, Task):
             raise wrong_type(task, "a task", "what @task(queue) made, or a module with it")
-        if any(task.function is known for known in self._added):  # not every object has a hash
+        if self._added.get((task.queue, task.name)) is task.function:
             return
         task.check()
         check_process(task.process, task.memory_limit, task.rules)
@@ -385,7 +385,7 @@ class Worker:
             self._handlers.add(task.queue, job_type, handler)
         for schedule in task.schedules:
             add_timer(self._hooks.timers, task.queue, schedule, task.job(**schedule.arguments))
-        self._added.append(task.function)
+        self._added[task.queue, task.name] = task.function
 
     def around(self, hook: Function) -> Function:
         """Decorates a hook around each attempt of each handler.
