@@ -1,11 +1,11 @@
 -- Long waits that fail no check of health(), because they may be intended, and further facts on its findings. hold: as
--- in job_statuses. detail: what was seen and what to do. Notes cover, with at most five rows each:
+-- in job_statuses, or "paused schedule". detail: what was seen and what to do. At most five rows each cover:
 -- silent workers that hold jobs;
 -- jobs that have run for longer than pgbaton.longest_wait;
 -- keys whose next job has waited that long behind a backoff, a single snooze or a delay;
 -- timed pauses that are longer than that, and hold claimable jobs;
 -- lists that have been filling for that long;
--- schedules whose runs are left out for a job that is that old;
+-- schedules whose runs are left out for a job that is that old, or that were paused in the last week;
 -- paused queues whose jobs no worker would take after a resume.
 -- Reads the schedules, the leased jobs and, of each queue, up to 1,000 lanes and 1,000 delayed jobs in each state. A
 -- queue-restricted role gets the notes of its queues. Raises PB009.

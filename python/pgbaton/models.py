@@ -928,7 +928,7 @@ class HealthNote:
 
     queue: str
     hold: str
-    """What keeps the jobs from starting or ending, as in `job_statuses`."""
+    """What keeps the jobs from starting or ending, as in `job_statuses`, or "paused schedule"."""
     detail: str
     """What was seen and what to do."""
 

@@ -13,8 +13,10 @@ begin
         case f.hold when 'backoff' then 'a retry' when 'snooze' then 'a snoozed job' else 'a delayed job' end,
         f.lo, pgbaton._truncate_text(f.held_key, 100), f.run_at,
         case
-            when f.hold = 'delay'
-                then 'If the others should not wait for it, cancel it and enqueue it again under another key.'
+            when f.hold = 'delay' then format(
+                'Call pgbaton.reschedule_job(%1$L, %2$s) to run job %2$s now if it may run early. If not, enqueue it '
+                'again under another key, and then cancel it.', f.name, f.lo
+            )
             else format(
                 'Call pgbaton.reschedule_job(%1$L, %2$s) to run job %2$s now if its cause is gone.', f.name, f.lo
             )

@@ -1,5 +1,5 @@
 -- For health_notes: the schedules whose last run was left out for a job that has had their key since before the given
--- time. queue_ids: null for all queues.
+-- time, and the paused ones that began to miss runs in the week before it. queue_ids: null for all queues.
 create or replace function pgbaton._notes_on_schedules(before timestamptz, queue_ids integer[])
 returns table (queue text, hold text, detail text)
 language plpgsql volatile
@@ -17,6 +17,16 @@ begin
         when j.created_at < least(before, s.last_run_at) then (pgbaton._live_span(s.last_job_id)).state <> 'failed'
     end
     order by j.created_at, s.name
+    limit 5;
+
+    return query
+    select (select q.name from pgbaton.queue as q where q.id = s.queue_id), 'paused schedule', format(
+        'Schedule "%s" is disabled, and has missed its runs since %s.', s.name, s.next_run_at
+    )
+    from pgbaton.schedule as s
+    where s.is_paused and s.next_run_at between before - interval '7 days' and before
+        and (queue_ids is null or s.queue_id = any (queue_ids))
+    order by s.next_run_at desc, s.name
     limit 5;
 end;
 $$;

@@ -1,18 +1,26 @@
--- For why_not_running: says that jobs of a higher priority go before a job that waits for a limit or a busy worker;
--- otherwise null.
+-- For why_not_running: names the jobs that go before a job that waits for a limit or a busy worker:
+-- those of a higher priority, and those from before the queue had tenants. Null if there are none.
 create or replace function pgbaton._why_outranked(job pgbaton.job_info, queue pgbaton.queue)
 returns text
 language plpgsql volatile
 as $$
+declare
+    v_span constant pgbaton.span := pgbaton._live_span(job.id);
 begin
     return (
-        select format(
-            'Jobs of priority %s are waiting too, and go before its priority %s. Call pgbaton.change_priority() if '
-            'they should not.', max(l.priority), job.priority
-        )
+        select nullif(concat_ws(
+            ' ',
+            case when max(l.priority) > job.priority then format(
+                'Jobs of priority %s are waiting too, and go before its priority %s. Call pgbaton.change_priority() if '
+                'they should not.', max(l.priority), job.priority
+            ) end,
+            case when v_span.lane_id < 0 and bool_or(w.lane_id > 0 and l.priority = job.priority) then
+                'Jobs from before the queue had tenants go first, and no limit of a tenant holds them. A worker that '
+                'requires the tag of this tenant passes those of other tenants.'
+            end
+        ), '')
         from pgbaton._waiting_lanes(queue) as w
         cross join lateral (select n.priority from pgbaton.lane as n where n.id = w.lane_id offset 0) as l
-        having max(l.priority) > job.priority
     );
 end;
 $$;

@@ -118,3 +118,9 @@ def test_doctor_puts_the_worst_first_except_in_json(run, client):
 def test_two_functions_with_one_command_name_it_once():
     said = in_commands("pgbaton.get_tenant_mode() and list_tenants() show them.")
     assert said == "`pgbaton queue tenants` shows them."
+
+
+def test_the_advice_to_change_a_limit_cannot_be_run_to_remove_it():
+    assert (
+        in_commands("pgbaton.set_queue_limits('mail', …)") == "`pgbaton queue limit mail OPTIONS`"
+    )
