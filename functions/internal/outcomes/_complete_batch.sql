@@ -17,12 +17,12 @@ begin
             pgbaton._check_same_length('job_ids', cardinality(job_ids), 'results', cardinality(results));
     end if;
     if results is null and lease_token is not null and cardinality(job_ids) = 1 then
-        if pgbaton._complete_first(job_ids[1], lease_token, wakes) then
+        if pgbaton._complete_one_job(job_ids[1], lease_token, wakes) then
             return null;
         end if;
     elsif results is null and lease_token is not null and cardinality(job_ids) > 1 then
         begin
-            v_spans := pgbaton._complete_whole(job_ids, lease_token, wakes);
+            v_spans := pgbaton._complete_whole_spans(job_ids, lease_token, wakes);
             if v_spans[1].hi - v_spans[1].lo + 1 = cardinality(job_ids) then  -- one span, as in most small batches
                 return null;
             elsif (select sum(s.hi - s.lo + 1) from unnest(v_spans) as s) = cardinality(job_ids) then

@@ -70,7 +70,7 @@ PATHS_OF_A_WORKER = (
     "id lease_lost",
     "granted ahead",
     "unstarted ok",
-    "_complete_claims",
+    "_complete_by_tokens",
     "_complete_fifo",
     "_lease_successors",  # only a hand-over calls it
 )

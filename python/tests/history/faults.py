@@ -111,9 +111,9 @@ FAULTS = [
     ),
     Fault(
         "the token of complete_job is not checked",
-        "_complete_first",
+        "_complete_one_job",
         tuple(
-            (f"{found} and s.lease_token is not distinct from _complete_first.lease_token", found)
+            (f"{found} and s.lease_token is not distinct from _complete_one_job.lease_token", found)
             for found in (
                 "delete from pgbaton.leased_span as s where s.lo = job_id and s.hi = job_id",
                 "s.hi > job_id",

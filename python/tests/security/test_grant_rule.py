@@ -209,11 +209,11 @@ FAST_PATHS = [
         None,
         "select pgbaton.claim_job_batch('v', array[%(queue)s], batch_size => 1)",
     ),
-    ("_complete_first", None, "select pgbaton.complete_job(%(id)s, lease_token => %(token)s)"),
-    ("_complete_first", "k", "select pgbaton.complete_job(%(id)s, lease_token => %(token)s)"),
-    ("_complete_whole", None, "select pgbaton.complete_jobs(%(ids)s::bigint[], %(token)s)"),
-    ("_complete_claims", None, f"select pgbaton.report_and_claim({REPORT})"),
-    ("_complete_claims", "k", f"select pgbaton.report_and_claim({REPORT})"),
+    ("_complete_one_job", None, "select pgbaton.complete_job(%(id)s, lease_token => %(token)s)"),
+    ("_complete_one_job", "k", "select pgbaton.complete_job(%(id)s, lease_token => %(token)s)"),
+    ("_complete_whole_spans", None, "select pgbaton.complete_jobs(%(ids)s::bigint[], %(token)s)"),
+    ("_complete_by_tokens", None, f"select pgbaton.report_and_claim({REPORT})"),
+    ("_complete_by_tokens", "k", f"select pgbaton.report_and_claim({REPORT})"),
     ("_hand_over", "k", f"select pgbaton.report_and_claim('[]', 'w', {REPORT})"),
 ]
 

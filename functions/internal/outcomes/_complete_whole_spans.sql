@@ -1,7 +1,7 @@
 -- Fast path for a worker that completes what it claimed: completes the spans under this token whose jobs are all among
 -- the ids. If the ids are not consecutive it takes only single-job spans, which includes all jobs with keys. Returns
 -- those spans, or null if there are none. wakes: see _release_capacity.
-create or replace function pgbaton._complete_whole(job_ids bigint[], lease_token bigint, wakes boolean)
+create or replace function pgbaton._complete_whole_spans(job_ids bigint[], lease_token bigint, wakes boolean)
 returns pgbaton.span[]
 language plpgsql volatile
 as $$
@@ -28,7 +28,7 @@ begin
         with removed as (
             delete from pgbaton.leased_span as s
             where s.lo between v_first and v_last and s.hi <= v_last
-                and s.lease_token is not distinct from _complete_whole.lease_token
+                and s.lease_token is not distinct from _complete_whole_spans.lease_token
             returning s.*
         )
         select array_agg(r::pgbaton.span) into v_spans from removed as r;
@@ -36,7 +36,7 @@ begin
         with removed as (
             delete from pgbaton.leased_span as s
             where s.lo = any (job_ids) and s.hi = s.lo
-                and s.lease_token is not distinct from _complete_whole.lease_token
+                and s.lease_token is not distinct from _complete_whole_spans.lease_token
             returning s.*
         )
         select array_agg(r::pgbaton.span) into v_spans from removed as r;
@@ -50,7 +50,7 @@ begin
         with removed as (
             delete from only pgbaton.span as s
             where s.lo = any (job_ids) and s.hi = s.lo
-                and s.lease_token is not distinct from _complete_whole.lease_token and s.state = any (v_states)
+                and s.lease_token is not distinct from _complete_whole_spans.lease_token and s.state = any (v_states)
             returning s.*
         )
         select array_agg(r::pgbaton.span) into v_spans from removed as r;

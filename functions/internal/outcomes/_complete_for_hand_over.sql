@@ -2,7 +2,7 @@
 -- outcomes, job_ids and lease_tokens: the completions of report_and_claim, unchecked. reported: the jobs of outcomes.
 -- Never waits. Raises PB000 unless each is the valid completion of a job that is in one of queue_ids, not in one of
 -- limited_ids, not locked and not in a key batch.
-create or replace function pgbaton._complete_holders(
+create or replace function pgbaton._complete_for_hand_over(
     outcomes jsonb, job_ids bigint[], lease_tokens bigint[], queue_ids integer[], limited_ids integer[],
     out spans pgbaton.span[], out reported bigint[]
 )

@@ -1,7 +1,7 @@
 -- Fast path for completing the first job of a span under this token, as when a worker completes its jobs one by one. It
 -- does the work of _detach_jobs and _archive in fewer statements, because for one job a statement costs more to start
 -- than to run. Returns false if it does not apply. wakes: see _release_capacity.
-create or replace function pgbaton._complete_first(job_id bigint, lease_token bigint, wakes boolean default true)
+create or replace function pgbaton._complete_one_job(job_id bigint, lease_token bigint, wakes boolean default true)
 returns boolean
 language plpgsql volatile
 as $$
@@ -16,11 +16,11 @@ begin
     end if;
     -- Not "=" for the token, which would let the planner read all spans of the claim through its index.
     delete from pgbaton.leased_span as s
-    where s.lo = job_id and s.hi = job_id and s.lease_token is not distinct from _complete_first.lease_token
+    where s.lo = job_id and s.hi = job_id and s.lease_token is not distinct from _complete_one_job.lease_token
     returning s.* into v_span;
     if not found then
         update pgbaton.leased_span as s set lo = s.lo + 1
-        where s.lo = job_id and s.hi > job_id and s.lease_token is not distinct from _complete_first.lease_token
+        where s.lo = job_id and s.hi > job_id and s.lease_token is not distinct from _complete_one_job.lease_token
         returning s.* into v_span;
     end if;
     if not found then
@@ -28,7 +28,7 @@ begin
             return true;
         end if;
         delete from only pgbaton.span as s
-        where s.lo = job_id and s.hi = job_id and s.lease_token is not distinct from _complete_first.lease_token
+        where s.lo = job_id and s.hi = job_id and s.lease_token is not distinct from _complete_one_job.lease_token
             and s.state in ('active', 'cancelling')
         returning s.* into v_span;
     end if;

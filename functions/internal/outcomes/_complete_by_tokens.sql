@@ -1,6 +1,6 @@
 -- Fast path for completions without results, from any number of claims. Returns the jobs that it leaves as outcomes for
 -- _report_outcomes, which then need not wait for their locks, nor for those of outcomes. Raises 22004 or 2202E.
-create or replace function pgbaton._complete_claims(
+create or replace function pgbaton._complete_by_tokens(
     job_ids bigint[], lease_tokens bigint[], outcomes jsonb, wakes boolean
 )
 returns jsonb
