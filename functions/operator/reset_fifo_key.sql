@@ -33,7 +33,7 @@ begin
         perform pgbaton._recover(
             pgbaton._detach_jobs(array[v_span.lo], array['active', 'cancelling']::pgbaton.job_state[]), reason
         );
-    elsif v_span.run_at = 'infinity' then
+    elsif pgbaton._waits_for_parents(v_span.run_at) then
         raise exception using
             errcode = 'PB003',
             message = format('job %s, which holds key "%s", waits for other jobs', v_span.lo, singleton_key),

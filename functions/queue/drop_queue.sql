@@ -58,7 +58,7 @@ begin
     delete from pgbaton.lease_loss as l where l.queue_id = v_queue.id;
     delete from pgbaton.watermark as w using pgbaton.lane as l
     where w.kind in ('lane', 'turn') and w.lane_id = l.id and l.queue_id = v_queue.id
-        and (w.kind = 'lane' or l.id < 0);
+        and (w.kind = 'lane' or pgbaton._is_tenant_lane(l.id));
     delete from pgbaton.watermark as w where w.kind = 'turn' and w.lane_id = v_queue.id;
     delete from pgbaton.rewind as r using pgbaton.lane as l where r.lane_id = l.id and l.queue_id = v_queue.id;
     delete from pgbaton.lane as l where l.queue_id = v_queue.id;

@@ -83,7 +83,8 @@ comment on column pgbaton.span.extra_attempts is
 comment on column pgbaton.span.slot is
 'The slot of its key that it occupies; a key has at most one row in each. 0: it runs or blocks the key, or is the one
 job of an exclusive key. -1: the one job that waits for its first attempt. -2: the one that waits for a retry. Positive:
-it has the baton and is still pending. Null if the key may have any number of such jobs.';
+it has the baton and is still pending. Below -100: it runs under a key_limit. Null if the key may have any number of
+such jobs.';
 comment on column pgbaton.span.ready is 'True exactly when it may be claimed now.';
 comment on column pgbaton.span.singleton_key is
 'Key of the jobs. A span with a key has one job, unless its jobs are waiting.';

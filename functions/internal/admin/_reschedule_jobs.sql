@@ -23,7 +23,9 @@ begin
         cross join lateral (
             select g.lo, least(g.lo + n.jobs - 1, s.hi) as hi
             from (
-                select case when s.policy is null and s.run_at is distinct from 'infinity' then 64 else 1 end as jobs
+                select case
+                    when s.policy is null and pgbaton._waits_for_parents(s.run_at) is not true then 64 else 1
+                end as jobs
             ) as n
             cross join lateral generate_series(s.lo, s.hi, n.jobs) as g (lo)
         ) as p

@@ -16,7 +16,7 @@ begin
         where l.id = any (array(select s.lane_id from unnest(spans) as s))
         order by l.id
     loop
-        queue.has_tenants := v_lane.id < 0;  -- as when the jobs were enqueued
+        queue.has_tenants := pgbaton._is_tenant_lane(v_lane.id);  -- as when the jobs were enqueued
         v_old_lanes := v_old_lanes || v_lane.id;
         v_new_lanes := v_new_lanes || pgbaton._lane_id(queue, priority, v_lane.job_type, v_lane.tags);
     end loop;

@@ -5,7 +5,7 @@ returns boolean
 language plpgsql volatile
 as $$
 declare
-    v_child_ids bigint[] := array(select s.lo from unnest(spans) as s where s.run_at = 'infinity');
+    v_child_ids bigint[] := array(select s.lo from unnest(spans) as s where pgbaton._waits_for_parents(s.run_at));
     v_children pgbaton.span[];
     v_others pgbaton.span[];
 begin

@@ -7,7 +7,7 @@ as $$
 declare
     v_span constant pgbaton.span := pgbaton._live_span(job_id);
 begin
-    if v_span.run_at = 'infinity' then
+    if pgbaton._waits_for_parents(v_span.run_at) then
         return query
         select case when v.verdict = 'replaced' then pgbaton._replacement_of(e.parent_id) else e.parent_id end, true
         from pgbaton.job_wait as w
@@ -24,7 +24,7 @@ begin
         return query
         select s.lo, false from pgbaton._key_holders(v_span.queue_id, v_span.singleton_key) as s;
         -- The nearest one is enough: its own blockers include the one before it.
-        if v_span.run_at = 'infinity' and job_id > v_span.lo then
+        if pgbaton._waits_for_parents(v_span.run_at) and job_id > v_span.lo then
             return query select job_id - 1, false;
             return;
         end if;
@@ -37,7 +37,7 @@ begin
             order by s.queue_id desc, s.singleton_key desc, s.key_position desc
             limit case when not pgbaton._has_dependencies_or_limits() then 0 else 10000 end
         ) as a
-        where a.run_at = 'infinity'
+        where pgbaton._waits_for_parents(a.run_at)
         limit 1;
     end if;
 end;

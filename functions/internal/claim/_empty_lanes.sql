@@ -15,7 +15,8 @@ declare
 begin
     if pgbaton._is_long_filter(job_types, types_by_queue) then
         v_lanes := pgbaton._lane_starts(queue_ids, null, job_types, tags, v_event_floor, types_by_queue);
-        perform from pgbaton.lane as l where l.queue_id = any (queue_ids) and l.tenant = '' and (l.id < 0) is true
+        perform from pgbaton.lane as l
+        where l.queue_id = any (queue_ids) and l.tenant = '' and pgbaton._is_tenant_lane(l.id) is true
         union all
         select from unnest(v_lanes.lane_ids, v_lanes.starts) as l (id, start)
         where exists (select from pgbaton.claimable_span as s where s.lane_id = l.id and s.position >= l.start offset 0)
@@ -30,11 +31,11 @@ begin
         from pgbaton.lane as l
         left join lateral pgbaton._newest_watermark('lane', l.id) as w on true
         where l.queue_id = any (queue_ids) and l.tenant = '' and (
-            l.id < 0
+            pgbaton._is_tenant_lane(l.id)
             or pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _empty_lanes.tags)
         )
     loop
-        if v_lane.has_work or v_lane.id < 0 then
+        if v_lane.has_work or pgbaton._is_tenant_lane(v_lane.id) then
             return null;
         end if;
         v_lane_ids := v_lane_ids || v_lane.id;

@@ -12,7 +12,7 @@ declare
         queue_ids, plain_ids, job_types, tags, pgbaton._event_floor(), types_by_queue
     );
 begin
-    if 0 > any (v_lanes.lane_ids) then
+    if pgbaton._has_tenant_lanes(v_lanes.lane_ids) then
         v_lanes := pgbaton._open_lanes(v_lanes, tags, case when cohort is null then 1 else 1000 end);
     end if;
     if cohort is null then

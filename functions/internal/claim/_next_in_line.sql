@@ -9,7 +9,7 @@ returns table (lane_id integer, place bigint)
 language sql stable
 as $$
     select _next_in_line.lane_id, h.head from pgbaton._tenant_lane_head(_next_in_line.lane_id, event_floor) as h
-    where _next_in_line.lane_id > 0 and h.head is not null
+    where pgbaton._is_common_lane(_next_in_line.lane_id) and h.head is not null
     union all
     (
         select t.lane_id, t.position
@@ -23,7 +23,8 @@ as $$
             order by 2
             offset 0
         ) as t
-        where _next_in_line.lane_id < 0 and case when pgbaton._has_head(t.lane_id, event_floor) then (
+        where pgbaton._is_tenant_lane(_next_in_line.lane_id)
+        and case when pgbaton._has_head(t.lane_id, event_floor) then (
             select pgbaton._is_tenant_open(l.queue_id, l.tenant, at) from pgbaton.lane as l where l.id = t.lane_id
         ) end
         limit max_lanes

@@ -13,7 +13,7 @@ begin
     return least((
         select d.due_at from pgbaton.deferred_turn as d
         where d.due_at between (select b.due_from from pgbaton._scan_bounds() as b) and until
-            and (d.lane_id < 0) is true and (d.queue_id = any (queue_ids)) is true
+            and pgbaton._is_tenant_lane(d.lane_id) is true and (d.queue_id = any (queue_ids)) is true
         order by d.due_at
         limit 1
     ), (

@@ -47,7 +47,7 @@ begin
     if yielded is not null then
         v_lanes := pgbaton._without_lanes(v_lanes, yielded);
     end if;
-    if 0 > any (v_lanes.lane_ids) or passed is not null then  -- a negative id is a ring of tenants
+    if pgbaton._has_tenant_lanes(v_lanes.lane_ids) or passed is not null then
         v_turns := pgbaton._pick_next_round(
             v_lanes, limited_ids, batch_size, v_free, worker_id, tags, coalesce(passed, yielded)
         );

@@ -17,7 +17,7 @@ declare
         where l.queue_id = _pick_from_one_lane.queue_id and l.tenant = ''
             and (job_types is null
                 or pgbaton._is_long_filter(job_types, null) is not true and l.job_type = any (job_types))
-            and (l.tags @> _pick_from_one_lane.tags or l.id < 0)
+            and (l.tags @> _pick_from_one_lane.tags or pgbaton._is_tenant_lane(l.id))
         limit 2
     );
     v_lane constant pgbaton.lane := v_matches[1];
@@ -28,7 +28,7 @@ declare
     v_position bigint;
     v_may_be_isolated boolean;
 begin
-    if cardinality(v_matches) <> 1 or v_lane.id < 0 then
+    if cardinality(v_matches) <> 1 or pgbaton._is_tenant_lane(v_lane.id) then
         return;
     end if;
     priority := v_lane.priority;

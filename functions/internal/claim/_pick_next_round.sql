@@ -38,7 +38,7 @@ begin
         into v_lanes.lane_ids, v_lanes.priorities, v_lanes.are_plain, v_lanes.watermarks, v_lanes.starts
         from unnest(lanes.lane_ids, lanes.priorities, lanes.are_plain, lanes.watermarks, lanes.starts)
             as l (id, priority, is_plain, watermark, start)
-        where l.id > 0 and l.id <> all (passed) and (l.priority < v_rings.priority) is not true;
+        where pgbaton._is_common_lane(l.id) and l.id <> all (passed) and (l.priority < v_rings.priority) is not true;
         v_first := pgbaton._lane_heads(v_lanes, 1);
         if v_first.priorities[1] = v_rings.priority then
             -- Against jobs without a tenant, rings are as old as the jobs of their next turns. One older job decides.

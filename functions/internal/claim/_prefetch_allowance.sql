@@ -25,12 +25,12 @@ begin
     v_lanes := pgbaton._lane_starts(
         queue_ids, v_queues.plain_ids, job_types, tags, pgbaton._event_floor(), types_by_queue
     );
-    if 0 > any (v_lanes.lane_ids) then
+    if pgbaton._has_tenant_lanes(v_lanes.lane_ids) then
         -- An estimate: the jobs of the first eight turns of a ring, and one for each further turn or joint turn.
         select count(*) into v_turns from (
             select from unnest(v_lanes.lane_ids) as r (id)
             cross join lateral (select from pgbaton._ring_turns(r.id, tags) offset 8 limit v_enough) as t
-            where r.id < 0
+            where pgbaton._is_tenant_lane(r.id)
             union all
             select from pgbaton._ring_groups(v_lanes.lane_ids) as g
             cross join lateral (

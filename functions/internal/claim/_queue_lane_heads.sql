@@ -10,7 +10,7 @@ declare
         array[queue_id], case policy when 'standard' then array[queue_id] end, null, '{}', v_event_floor
     );
 begin
-    if 0 > any (v_lanes.lane_ids) then
+    if pgbaton._has_tenant_lanes(v_lanes.lane_ids) then
         v_lanes := pgbaton._open_lanes(v_lanes, '{}', max_lanes, with_held => true);
         select
             v_lanes.lane_ids || array_agg(u.id), v_lanes.priorities || array_agg(l.priority),

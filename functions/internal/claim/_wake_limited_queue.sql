@@ -16,7 +16,7 @@ begin
     v_lanes := pgbaton._lane_starts(
         array[queue_id], case policy when 'standard' then array[queue_id] end, null, '{}', pgbaton._event_floor()
     );
-    if 0 > any (v_lanes.lane_ids) then
+    if pgbaton._has_tenant_lanes(v_lanes.lane_ids) then
         -- Held tenants too: the woken worker learns when their rate or pause ends.
         v_lanes := pgbaton._open_lanes(v_lanes, '{}', 100, with_held => true);
     end if;

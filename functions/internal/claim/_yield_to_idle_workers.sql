@@ -47,7 +47,7 @@ begin
                 s.job_types, s.types_by_queue, '{}'
             )) as m
             cross join lateral (
-                select case when m.id < 0 and s.tags <> '{}' then array(
+                select case when pgbaton._is_tenant_lane(m.id) and s.tags <> '{}' then array(
                     select t from unnest(s.tags) as t where starts_with(t, 'tenant:')
                 ) else '{}' end as tags
             ) as r

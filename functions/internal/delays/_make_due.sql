@@ -98,7 +98,7 @@ begin
         from made_due as m;
         perform pgbaton._add_key_events(v_waiting_queue_ids, v_waiting_keys);
     end if;
-    if 0 > any (v_lane_ids) then
+    if pgbaton._has_tenant_lanes(v_lane_ids) then
         perform pgbaton._add_turns(v_lane_ids);
     end if;
     if v_lane_ids is not null and exists (select from pgbaton.sleeper as s where s.id >= v_sleeper_floor) then

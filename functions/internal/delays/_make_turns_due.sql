@@ -11,7 +11,7 @@ begin
         delete from pgbaton.deferred_turn as d
         where d.ctid = any (array(
             select o.ctid from pgbaton.deferred_turn as o
-            where o.due_at between since and until and (o.lane_id < 0) is true
+            where o.due_at between since and until and pgbaton._is_tenant_lane(o.lane_id) is true
             order by o.due_at
             limit max_rows
             for update skip locked
@@ -20,7 +20,7 @@ begin
     )
     select array_agg(d.lane_id), array(
         select o.lane_id from pgbaton.deferred_turn as o
-        where o.due_at between since and until and (o.lane_id < 0) is true
+        where o.due_at between since and until and pgbaton._is_tenant_lane(o.lane_id) is true
         order by o.due_at
         limit max_rows
     )

@@ -47,7 +47,7 @@ begin
             message = format('key "%s" of queue "%s" was taken by a concurrent transaction', v_key, queue.name),
             hint = 'Run the transaction again.';
     end if;
-    if lane_id < 0 and v_span.ready and queue.policy = 'fifo' then
+    if pgbaton._is_tenant_lane(lane_id) and v_span.ready and queue.policy = 'fifo' then
         perform pgbaton._add_turns(array[lane_id]);
     end if;
     if (v_is_head or not v_joins_key)

@@ -31,7 +31,7 @@ begin
         select l.id from pgbaton.lane as l
         where l.queue_id = q.id and l.tenant = case when q.has_tenants then v_tenant else '' end
             and l.priority = _add_job_fast.priority and l.job_type = _add_job_fast.job_type
-            and l.tags = _add_job_fast.tags and (l.id > 0 or l.ring_id is not null)
+            and l.tags = _add_job_fast.tags and (pgbaton._is_common_lane(l.id) or l.ring_id is not null)
         limit 1  -- the first lane with these labels, in the order of lane_labels_idx
     ) as lane_id
     into v_target
@@ -94,7 +94,7 @@ begin
         returning n.ready, n.ready and exists (select from pgbaton.sleeper as s where s.id >= v_sleepers_from)
         into v_is_ready, v_has_sleepers;
     end if;
-    if v_target.lane_id < 0 and v_is_ready is not false then
+    if pgbaton._is_tenant_lane(v_target.lane_id) and v_is_ready is not false then
         perform pgbaton._add_turns(array[v_target.lane_id]);
     end if;
     if v_has_sleepers then

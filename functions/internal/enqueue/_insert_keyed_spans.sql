@@ -109,7 +109,7 @@ begin
                 unnest(singleton_keys) as singleton_key, unnest(v_is_head) as is_head
         ) as s
     ) as i;
-    if lane_id < 0 or 0 > any (lane_ids) then
+    if pgbaton._is_tenant_lane(lane_id) or pgbaton._has_tenant_lanes(lane_ids) then
         perform pgbaton._add_turns(lane_ids || lane_id);
     end if;
     if exists (select from pgbaton.sleeper as s where s.id >= v_sleepers_from) then

@@ -46,7 +46,7 @@ begin
         ) as s
         where not coalesce(s.run_at <= v_now, v_is_due);
     end if;
-    if lane_id < 0 or 0 > any (lane_ids) then
+    if pgbaton._is_tenant_lane(lane_id) or pgbaton._has_tenant_lanes(lane_ids) then
         perform pgbaton._add_turns(lane_ids || lane_id);
     end if;
     if exists (select from pgbaton.sleeper as s where s.id >= v_sleepers_from) then

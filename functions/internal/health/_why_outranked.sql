@@ -14,7 +14,9 @@ begin
                 'Jobs of priority %s are waiting too, and go before its priority %s. Call pgbaton.change_priority() if '
                 'they should not.', max(l.priority), job.priority
             ) end,
-            case when v_span.lane_id < 0 and bool_or(w.lane_id > 0 and l.priority = job.priority) then
+            case when pgbaton._is_tenant_lane(v_span.lane_id)
+                and bool_or(pgbaton._is_common_lane(w.lane_id) and l.priority = job.priority)
+            then
                 'Jobs from before the queue had tenants go first, and no limit of a tenant holds them. A worker that '
                 'requires the tag of this tenant passes those of other tenants.'
             end

@@ -19,7 +19,7 @@ begin
             select from pgbaton.rewind as r
             where r.lane_id = v_span.lane_id and r.id >= event_floor and r.position <= v_span.position
         );
-        if v_cause is null and v_span.lane_id < 0 then
+        if v_cause is null and pgbaton._is_tenant_lane(v_span.lane_id) then
             select 'its tenant has no turn' into v_cause from pgbaton.lane as l
             where l.id = v_span.lane_id and pgbaton._lacks_turn(l, event_floor, v_now);
         end if;
@@ -34,7 +34,7 @@ begin
         return null;
     elsif v_span.run_at < least(v_now, v_bounds.due_from) then
         v_cause := 'it became due behind the watermark of due jobs';
-    elsif v_span.run_at = 'infinity' then
+    elsif pgbaton._waits_for_parents(v_span.run_at) then
         select 'a job that it waits for has ended, and claims see no event for that' into v_cause
         from pgbaton._parents_without_event(array(
             select w.parent_id from pgbaton.job_wait as w where w.child_id = job_id and w.level = 0 limit 1000

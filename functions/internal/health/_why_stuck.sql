@@ -19,7 +19,7 @@ begin
         advice := format('Job %s has failed. %s', job_id, pgbaton._why_failed(v_span, v_queue.name));
         call := format('pgbaton.skip_job(%L, %s)', v_queue.name, job_id);
         return next;
-    elsif v_span.run_at = 'infinity' then
+    elsif pgbaton._waits_for_parents(v_span.run_at) then
         -- Reveal nothing about a parent that the caller may not operate, not even whether it has finished.
         select b.blocker_id as id, f.is_foreign into v_parent
         from pgbaton._blockers_of(job_id) as b

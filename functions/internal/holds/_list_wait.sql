@@ -21,7 +21,7 @@ declare
     v_now timestamptz := pgbaton._now();
     v_list record;
 begin
-    if 0 > any (v_lanes.lane_ids) then
+    if pgbaton._has_tenant_lanes(v_lanes.lane_ids) then
         v_lanes := pgbaton._open_lanes(v_lanes, tags, min_jobs);
     end if;
     select

@@ -9,7 +9,7 @@ as $$
         when c.is_failed then 'failed'
         when c.is_queue_paused then 'paused queue'
         when c.is_key_paused then 'paused key'
-        when (span).run_at = 'infinity' then 'dependency'
+        when pgbaton._waits_for_parents((span).run_at) then 'dependency'
         when (span).state = 'waiting' then 'key'
         when exists (select from pgbaton.timed_pause as p where p.ends_at > horizon_at and p.paused_at < p.ends_at)
             and pgbaton._lane_paused_until((span).lane_id, horizon_at) is not null then 'scheduled'

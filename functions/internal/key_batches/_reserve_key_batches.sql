@@ -17,7 +17,8 @@ declare
 begin
     for v_group in
         select h.queue_id, case
-            when h.lane_id > 0 then '' else (select l.tenant from pgbaton.lane as l where l.id = h.lane_id)
+            when pgbaton._is_common_lane(h.lane_id) then ''
+                else (select l.tenant from pgbaton.lane as l where l.id = h.lane_id)
         end as tenant, array_agg(h::pgbaton.span) as holders
         from unnest(spans) as h
         where h.held_key is not null and h.policy is null and h.attempt = 1 and exists (

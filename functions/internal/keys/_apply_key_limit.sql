@@ -29,7 +29,7 @@ begin
     perform pgbaton._add_key_events(array_agg(k.queue_id), array_agg(k.singleton_key))
     from (
         select distinct s.queue_id, s.singleton_key from only pgbaton.span as s
-        where s.queue_id = _apply_key_limit.queue_id and s.slot < -100
+        where s.queue_id = _apply_key_limit.queue_id and pgbaton._is_key_limit_slot(s.slot)
     ) as k;
 end;
 $$;

@@ -5,7 +5,7 @@ returns boolean
 language plpgsql stable
 as $$
 begin
-    if holder.run_at is distinct from 'infinity' or holder.policy is not null then
+    if pgbaton._waits_for_parents(holder.run_at) is not true or holder.policy is not null then
         return false;
     end if;
     return exists (

@@ -36,7 +36,7 @@ begin
             end as size,
             array(
                 select n.slot from only pgbaton.span as n
-                where n.queue_id = o.queue_id and n.singleton_key = o.held_key and n.slot < -100
+                where n.queue_id = o.queue_id and n.singleton_key = o.held_key and pgbaton._is_key_limit_slot(n.slot)
             ) as taken
         from unnest(los) with ordinality as u (lo, ordinal)
         cross join lateral (

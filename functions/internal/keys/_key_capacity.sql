@@ -5,7 +5,7 @@ language sql stable
 as $$
     select l.size - (
         select pg_catalog.count(*) from only pgbaton.span as s
-        where s.queue_id = $1 and s.singleton_key = $2 and s.slot < -100
+        where s.queue_id = $1 and s.singleton_key = $2 and pgbaton._is_key_limit_slot(s.slot)
     )
     from pgbaton.queue_limit as l
     where l.queue_id = $1 and l.kind = 'key'

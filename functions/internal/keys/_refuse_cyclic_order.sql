@@ -12,7 +12,7 @@ begin
         select distinct b.blocker_id as id
         from pgbaton._all_blockers_of(array(
             select s.lo from only pgbaton.span as s
-            where s.queue_id = queue.id and s.singleton_key is not null and s.run_at = 'infinity'
+            where s.queue_id = queue.id and s.singleton_key is not null and pgbaton._waits_for_parents(s.run_at)
         )) as u (id)
         cross join lateral pgbaton._blockers_of(u.id) as b
         where b.blocker_id > u.id

@@ -17,7 +17,9 @@ begin
             pgbaton._advisory_class('key limit'), pgbaton._key_stripe(k.singleton_key)
         ))
     into v_queue_ids, v_keys, v_are_sure
-    from (select distinct s.queue_id, s.singleton_key from unnest(spans) as s where s.slot < -100) as k;
+    from (
+        select distinct s.queue_id, s.singleton_key from unnest(spans) as s where pgbaton._is_key_limit_slot(s.slot)
+    ) as k;
     if v_keys is null then
         return;
     end if;
@@ -26,7 +28,7 @@ begin
     perform pgbaton._add_key_events(array_agg(k.queue_id), array_agg(k.singleton_key))
     from unnest(v_queue_ids, v_keys, v_are_sure) as k (queue_id, singleton_key, is_sure)
     where not k.is_sure or not exists (
-        select from pgbaton._key_holders(k.queue_id, k.singleton_key) as o where o.slot > -100
+        select from pgbaton._key_holders(k.queue_id, k.singleton_key) as o where not pgbaton._is_key_limit_slot(o.slot)
         offset 0
     );
     perform pgbaton._start_list_waits(spans);

@@ -12,7 +12,7 @@ declare
 begin
     select array_agg(s.queue_id), array_agg(s.singleton_key), array_agg(s.lane_id) into v_queue_ids, v_keys, v_lane_ids
     from unnest(spans) as s
-    where s.slot < -100
+    where pgbaton._is_key_limit_slot(s.slot)
         and case
             when s.lo in (select f.lo from unnest(full_los) as f (lo))
                 then not pgbaton._stays_at_key_limit(s.queue_id, s.singleton_key)

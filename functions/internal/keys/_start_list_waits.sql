@@ -12,7 +12,7 @@ begin
     select array_agg(h.lo) into v_los
     from (
         select s.queue_id, s.singleton_key, array_agg(s.lane_id) as lane_ids from unnest(spans) as s
-        where s.slot < -100
+        where pgbaton._is_key_limit_slot(s.slot)
             and not exists (select from pgbaton._key_holders(s.queue_id, s.singleton_key) as o offset 0)
         group by s.queue_id, s.singleton_key
     ) as k

@@ -44,7 +44,7 @@ begin
         returning s.lane_id
     )
     select count(*), array_agg(f.lane_id) into v_count, v_lane_ids from freed as f;
-    if 0 > any (v_lane_ids) then
+    if pgbaton._has_tenant_lanes(v_lane_ids) then
         perform pgbaton._add_turns(v_lane_ids);
     end if;
     return v_count;

@@ -44,7 +44,8 @@ begin
                 union all
                 (
                     select n.lo, n.finished_at from pgbaton.job_history_default as n
-                    where v_lane.lane_id < 0 and n.queue_id = -v_lane.lane_id and (n.lane_id < 0) is true
+                    where v_lane.lane_id < 0 and n.queue_id = -v_lane.lane_id
+                        and pgbaton._is_tenant_lane(n.lane_id) is true
                         and n.finished_at < v_lane.before and (n.finished_at, n.lo) > (v_after_at, v_after_lo)
                     order by n.queue_id, n.finished_at, n.lo
                     limit v_size

@@ -39,7 +39,7 @@ begin
         select h.lane_id from hidden as h
         union
         select r.lane_id from pgbaton.rewind as r
-        where r.id >= v_event_watermark and (r.lane_id < 0) is true
+        where r.id >= v_event_watermark and pgbaton._is_tenant_lane(r.lane_id) is true
     )
     into v_lane_ids;
     perform pgbaton._reopen_lanes(v_lane_ids);

@@ -13,11 +13,11 @@ begin
     insert into pgbaton.rewind (lane_id, position)
     select l.id, f.position
     from (
-        select n.id from pgbaton.lane as n where n.id > 0 and n.has_watermark
+        select n.id from pgbaton.lane as n where pgbaton._is_common_lane(n.id) and n.has_watermark
         union all
         -- Even a full sweep leaves the proven watermarks of tenants to _repair_tenant_watermarks.
         select distinct w.lane_id + 0 from pgbaton.watermark as w
-        where (w.lane_id < 0) is true and w.below_xid >= v_last_proven
+        where pgbaton._is_tenant_lane(w.lane_id) is true and w.below_xid >= v_last_proven
     ) as l
     cross join lateral (
         select w.value as up_to, w.below_xid from pgbaton._newest_watermark('lane', l.id) as w

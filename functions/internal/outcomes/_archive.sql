@@ -43,7 +43,9 @@ begin
             -- No later event would remove the rows of a blocked job, and health() reads them.
             delete from pgbaton.job_wait as w where (w.child_id, w.level, w.no) in (
                 select n.child_id, n.level, n.no from pgbaton.job_wait as n
-                where n.child_id = any (array(select s.lo from unnest(spans) as s where s.run_at = 'infinity'))
+                where n.child_id = any (array(
+                    select s.lo from unnest(spans) as s where pgbaton._waits_for_parents(s.run_at)
+                ))
                     and (n.blocked_at is not null) is true
                 for update skip locked
             );

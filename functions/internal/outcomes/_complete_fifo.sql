@@ -102,7 +102,7 @@ begin
             array_fill(v_queue_id, array[cardinality(v_done.idle_keys)]), v_done.idle_keys
         );
     end if;
-    if 0 > any (v_done.lane_ids) then
+    if pgbaton._has_tenant_lanes(v_done.lane_ids) then
         perform pgbaton._add_turns(v_done.lane_ids);
     end if;
     if v_done.lane_ids <> '{}' and exists (select from pgbaton.sleeper as s where s.id >= v_sleeper_floor) then

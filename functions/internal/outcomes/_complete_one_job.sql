@@ -50,11 +50,11 @@ begin
     end if;
     if pgbaton._has_dependencies_or_limits() then
         if exists (select from pgbaton.queue as q where q.id = v_span.queue_id and q.is_limited) then
-            -- _release_capacity for a single job. Slots below -100 belong to a key_limit.
-            if v_span.slot < -100 then
+            -- _release_capacity for a single job.
+            if pgbaton._is_key_limit_slot(v_span.slot) then
                 perform pgbaton._release_key_slots(array[v_span]);
             end if;
-            if v_span.lane_id < 0 then
+            if pgbaton._is_tenant_lane(v_span.lane_id) then
                 perform pgbaton._free_tenant_slots(array[v_span.lane_id]);
             end if;
             if wakes then

@@ -8,7 +8,8 @@ as $$
 begin
     perform pgbaton._release_key_slots(spans);
     if pgbaton._has_holds() then
-        perform pgbaton._free_tenant_slots(array_agg(s.lane_id)) from unnest(spans) as s where s.lane_id < 0
+        perform pgbaton._free_tenant_slots(array_agg(s.lane_id)) from unnest(spans) as s
+        where pgbaton._is_tenant_lane(s.lane_id)
         having count(*) > 0;
     end if;
     if wakes then

@@ -46,7 +46,7 @@ begin
                 perform pgbaton._unregister_sleeper(worker_id);
             elsif v_claim.jobs is not null and v_poll.wait > '0' and not v_queues.limited_ids <@ array(
                 -- A queue without tenants that gave it a job has not passed it over.
-                select s.queue_id from unnest(v_claim.spans) as s where s.lane_id > 0
+                select s.queue_id from unnest(v_claim.spans) as s where pgbaton._is_common_lane(s.lane_id)
             ) then
                 perform pgbaton._keep_waiting(worker_id, v_queues.limited_ids, job_types, types_by_queue, tags);
             end if;

@@ -40,7 +40,7 @@ begin
             and s.key_position >= h.key_position
         limit 1
     ) as n
-    where h.lo = v_first_id and (h.lane_id > 0) is true;
+    where h.lo = v_first_id and pgbaton._is_common_lane(h.lane_id) is true;
     return case when found then pgbaton._maintain_if_idle(v_now) else false end;
 end;
 $$;

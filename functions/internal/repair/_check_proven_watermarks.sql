@@ -37,7 +37,7 @@ begin
             order by s.lane_id, s.position
             limit 1
         ) as f
-        where l.id > 0 and l.has_watermark and not exists (
+        where pgbaton._is_common_lane(l.id) and l.has_watermark and not exists (
             select from pgbaton.rewind as r where r.lane_id = l.id and r.position <= f.position offset 0
         )
     ) as hidden;

@@ -33,7 +33,9 @@ begin
         where case
             when w.step = 0 or exists (
                 select from pgbaton._key_holders(w.queue_id, w.singleton_key) as s
-                where case when s.run_at = 'infinity' then not pgbaton._blocks_retried_job(s) else true end
+                where case
+                    when pgbaton._waits_for_parents(s.run_at) then not pgbaton._blocks_retried_job(s) else true
+                end
                 offset 0
             ) or exists (
                 select from pgbaton._key_capacity(w.queue_id, w.singleton_key) as c (free_slots) where c.free_slots <= 0

@@ -22,7 +22,7 @@ begin
         union all
         select 'lane', l.id, (select pgbaton._sequence_value('pgbaton.position_seq'))
         from pgbaton.lane as l
-        where with_lanes and l.id > 0 and l.has_watermark
+        where with_lanes and pgbaton._is_common_lane(l.id) and l.has_watermark
         union all
         select 'turn', r.id, (select pgbaton._sequence_value('pgbaton.position_seq'))
         from pgbaton._marked_rings() as r

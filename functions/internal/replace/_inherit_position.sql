@@ -15,7 +15,7 @@ declare
     v_inherited_at constant timestamptz := case
         when replaced.run_at < 'infinity' then replaced.run_at
         -- The replaced job had dependencies. They are not inherited, but the due time stored with them is.
-        when replaced.run_at = 'infinity' then (
+        when pgbaton._waits_for_parents(replaced.run_at) then (
             select w.run_at from pgbaton.job_wait as w where w.child_id = replaced.lo limit 1
         )
     end;

@@ -24,7 +24,8 @@ begin
     update pgbaton.queue as q set is_paused = q.is_paused
     where q.id = any (array(select l.queue_id from pgbaton.lane as l where l.id = any (v_ids)));
     delete from pgbaton.watermark as w
-    where w.kind in ('lane', 'turn') and w.lane_id = any (v_ids) and (w.kind = 'lane' or w.lane_id < 0);
+    where w.kind in ('lane', 'turn') and w.lane_id = any (v_ids)
+        and (w.kind = 'lane' or pgbaton._is_tenant_lane(w.lane_id));
     delete from pgbaton.rewind as r where r.lane_id = any (v_ids);
     for v_lane in delete from pgbaton.lane as l where l.id = any (v_ids) returning l.* loop
         continue when v_lane.tenant = '' or exists (select from pgbaton._tenant_lanes(v_lane.queue_id, v_lane.tenant));

@@ -10,7 +10,7 @@ begin
         with recursive oldest as (
             (
                 select h.lane_id, h.finished_at, h.queue_id from pgbaton.job_history_default as h
-                where h.lane_id > 0
+                where pgbaton._is_common_lane(h.lane_id)
                 order by h.lane_id, h.finished_at
                 limit 1
             )
@@ -29,7 +29,7 @@ begin
             select n.queue_id, n.finished_at from oldest_of_tenants as o
             cross join lateral (
                 select h.queue_id, h.finished_at from pgbaton.job_history_default as h
-                where h.queue_id > o.queue_id and (h.lane_id < 0) is true
+                where h.queue_id > o.queue_id and pgbaton._is_tenant_lane(h.lane_id) is true
                 order by h.queue_id, h.finished_at
                 limit 1
             ) as n

@@ -14,7 +14,7 @@ declare
             select o.* from pgbaton.queue as q
             cross join lateral (
                 select n.* from pgbaton.lane as n where n.queue_id = q.id and n.tenant = ''
-                order by (n.id < 0) <> q.has_tenants, abs(n.id)
+                order by pgbaton._is_tenant_lane(n.id) <> q.has_tenants, abs(n.id)
                 offset 1
             ) as o
             where queue_ids is null or q.id = any (queue_ids)
@@ -22,7 +22,7 @@ declare
             select o.* from (select n.* from pgbaton.lane as n where n.id < v_below order by n.id desc limit 5000) as o
             where o.tenant <> '' and (queue_ids is null or o.queue_id = any (queue_ids))
         ) as l
-        where (l.id > 0 or not exists (
+        where (pgbaton._is_common_lane(l.id) or not exists (
                 select from pgbaton.turn as t where t.lane_id = l.id
                 union all
                 select from pgbaton.lane as n where n.ring_id = l.id and (n.ring_id < 0) is true

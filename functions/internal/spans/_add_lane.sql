@@ -22,13 +22,13 @@ begin
     -- The limit is out of reach if it would hold even had all ids since the last count gone to this queue.
     if v_last_id + v_margin - coalesce((
         select l.other_ids from pgbaton.lane as l
-        where l.queue_id = queue.id and (l.id < 0) = is_ring and l.other_ids is not null
+        where l.queue_id = queue.id and pgbaton._is_tenant_lane(l.id) = is_ring and l.other_ids is not null
         order by l.other_ids desc
         limit 1
     ), 0) >= queue.max_lanes then
         -- Count distinct labels, because concurrent transactions may have created duplicate lanes.
         select count(distinct (l.priority, l.job_type, l.tags)) into v_count from pgbaton.lane as l
-        where l.queue_id = queue.id and l.tenant = '' and (l.id < 0) = is_ring;
+        where l.queue_id = queue.id and l.tenant = '' and pgbaton._is_tenant_lane(l.id) = is_ring;
     end if;
     if v_count >= queue.max_lanes then
         raise exception using

@@ -15,7 +15,7 @@ begin
     select l.id into v_ring_id
     from pgbaton.lane as l
     where l.queue_id = queue.id and l.tenant = '' and l.priority = _add_tenant_lane.priority
-        and l.job_type = _add_tenant_lane.job_type and l.tags = v_ring_tags and (l.id < 0) is true
+        and l.job_type = _add_tenant_lane.job_type and l.tags = v_ring_tags and pgbaton._is_tenant_lane(l.id) is true
     order by abs(l.id)
     limit 1;
     if not found then

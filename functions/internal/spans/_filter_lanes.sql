@@ -14,7 +14,7 @@ begin
     return array(
         select l from pgbaton.lane as l
         where l.queue_id = any (queue_ids) and l.tenant = ''
-            and l.tags @> case when l.id < 0 then v_ring_tags else _filter_lanes.tags end
+            and l.tags @> case when pgbaton._is_tenant_lane(l.id) then v_ring_tags else _filter_lanes.tags end
             and case
                 when types_by_queue ? l.queue_id::text then (l.queue_id, l.job_type) in (
                     select q.id, jsonb_array_elements_text(types_by_queue -> q.id::text)

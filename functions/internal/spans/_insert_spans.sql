@@ -27,7 +27,7 @@ begin
         array_agg(s::pgbaton.span) filter (where h.name = 'ready_span'),
         array_agg(s::pgbaton.span) filter (where h.name = 'leased_span'),
         array_agg(s::pgbaton.span) filter (where h.name = 'span'),
-        array_agg(s.lane_id) filter (where s.lane_id < 0 and s.ready)
+        array_agg(s.lane_id) filter (where pgbaton._is_tenant_lane(s.lane_id) and s.ready)
     into v_ready, v_leased, v_others, v_tenant_lane_ids
     from unnest(spans) as s
     cross join lateral (

@@ -12,7 +12,8 @@ begin
     select
         j.id, q.name, l.job_type, l.tags, l.priority, j.singleton_key, coalesce(h.attempt, s.attempt),
         pgbaton._max_attempts(j.options, q.max_attempts, coalesce(h.extra_attempts, s.extra_attempts)),
-        j.payload, j.created_at, coalesce(h.run_at, case when s.run_at = 'infinity' then w.run_at else s.run_at end),
+        j.payload, j.created_at,
+        coalesce(h.run_at, case when pgbaton._waits_for_parents(s.run_at) then w.run_at else s.run_at end),
         coalesce(h.claimed_at, s.claimed_at), s.lease_until, s.lease_token, coalesce(h.state, s.state), r.result,
         r.last_error, case when h.state = 'completed' then 100 else r.progress end, r.current_stage, r.events_count,
         coalesce(r.retry_count, 0), r.last_retry_at, coalesce(h.worker_id, s.worker_id),
@@ -38,7 +39,8 @@ begin
         select n.* from pgbaton.job_history as n where pgbaton._covers(n.lo, n.hi, j.id) offset 0
     ) as h on true
     left join lateral (
-        select n.run_at from pgbaton.job_wait as n where n.child_id = j.id and s.run_at = 'infinity' limit 1
+        select n.run_at from pgbaton.job_wait as n
+        where n.child_id = j.id and pgbaton._waits_for_parents(s.run_at) limit 1
     ) as w on true
     left join lateral (
         select n.* from pgbaton.job_report as n where n.job_id = j.id offset 0

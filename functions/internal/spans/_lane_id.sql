@@ -13,7 +13,8 @@ begin
     select l.id into v_lane_id
     from pgbaton.lane as l
     where l.queue_id = queue.id and l.tenant = v_tenant and l.priority = _lane_id.priority
-        and l.job_type = _lane_id.job_type and l.tags = v_tags and (l.id > 0 or l.ring_id is not null)
+        and l.job_type = _lane_id.job_type and l.tags = v_tags
+        and (pgbaton._is_common_lane(l.id) or l.ring_id is not null)
     order by abs(l.id)
     limit 1;
     if found then

@@ -35,7 +35,7 @@ begin
         from pgbaton.lane as l
         where l.queue_id = any (queue_ids) and l.tenant = '' and pgbaton._lane_matches(
             l.queue_id, l.job_type, l.tags, job_types, types_by_queue,
-            case when l.id < 0 then v_ring_tags else _lane_starts.tags end
+            case when pgbaton._is_tenant_lane(l.id) then v_ring_tags else _lane_starts.tags end
         )
         offset 0
     ) as f;

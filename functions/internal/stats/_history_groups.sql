@@ -4,6 +4,6 @@ create or replace function pgbaton._history_groups(queue_ids integer[])
 returns table (id integer)
 language sql stable
 as $$
-    select distinct case when l.id > 0 then l.id else -l.queue_id end from pgbaton.lane as l
+    select distinct case when pgbaton._is_common_lane(l.id) then l.id else -l.queue_id end from pgbaton.lane as l
     where l.queue_id = any (queue_ids) and l.tenant = ''
 $$;

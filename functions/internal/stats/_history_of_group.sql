@@ -7,6 +7,6 @@ as $$
     where group_id > 0 and h.lane_id = group_id and h.finished_at >= since and h.finished_at < until
     union all
     select h.* from pgbaton.job_history_default as h
-    where group_id < 0 and h.queue_id = -group_id and (h.lane_id < 0) is true
+    where group_id < 0 and h.queue_id = -group_id and pgbaton._is_tenant_lane(h.lane_id) is true
         and h.finished_at >= since and h.finished_at < until
 $$;

@@ -11,7 +11,7 @@ begin
         select s.queue_id, l.tenant, s.lease_token, s.claimed_at, count(*) + sum(s.hi - s.lo) as jobs
         from unnest(spans) as s
         cross join lateral (select n.tenant from pgbaton.lane as n where n.id = s.lane_id offset 0) as l
-        where s.lane_id < 0 and s.lease_until is not null
+        where pgbaton._is_tenant_lane(s.lane_id) and s.lease_until is not null
         group by 1, 2, 3, 4
     loop
         continue when not pg_try_advisory_xact_lock_shared(pgbaton._advisory_class('queue limits'), v_claim.queue_id);

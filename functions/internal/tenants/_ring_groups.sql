@@ -5,7 +5,8 @@ language sql stable
 rows 1
 as $$
     select l.queue_id, l.priority, array_agg(l.id) from (
-        select n.id, n.queue_id, n.priority from pgbaton.lane as n where n.id = any (lane_ids) and n.id < 0 offset 0
+        select n.id, n.queue_id, n.priority from pgbaton.lane as n
+        where n.id = any (lane_ids) and pgbaton._is_tenant_lane(n.id) offset 0
     ) as l
     group by l.queue_id, l.priority
 $$;

@@ -6,6 +6,6 @@ as $$
     select l.tenant, sum(s.hi - s.lo + 1)::bigint, array_agg(distinct s.lease_token)
     from pgbaton.held_span as s
     cross join lateral (select n.tenant from pgbaton.lane as n where n.id = s.lane_id offset 0) as l
-    where (s.queue_id = _running_tenants.queue_id and s.lane_id < 0) is true
+    where (s.queue_id = _running_tenants.queue_id and pgbaton._is_tenant_lane(s.lane_id)) is true
     group by l.tenant
 $$;

@@ -9,7 +9,7 @@ declare
 begin
     perform from pgbaton.lane as l
     where l.queue_id = queue.id and l.tenant = '' and case
-        when l.id > 0 and (pgbaton._tenant_of(l.tags) <> _warn_of_older_jobs.tenant) is not true
+        when pgbaton._is_common_lane(l.id) and (pgbaton._tenant_of(l.tags) <> _warn_of_older_jobs.tenant) is not true
             then (select h.head from pgbaton._tenant_lane_head(l.id, v_event_floor) as h) is not null
     end
     limit 1;

@@ -6,7 +6,7 @@ as $$
 begin
     return (
         select d.due_at from pgbaton.deferred_turn as d
-        where d.due_at between since and until and (d.lane_id < 0) is true
+        where d.due_at between since and until and pgbaton._is_tenant_lane(d.lane_id) is true
         order by d.due_at
         limit 1
     );

@@ -6,7 +6,7 @@ language sql stable
 as $$
     select j.* from (
         select distinct l.priority from pgbaton.lane as l
-        where l.queue_id = _joint_turns_between.queue_id and l.tenant = '' and (l.id < 0) is true
+        where l.queue_id = _joint_turns_between.queue_id and l.tenant = '' and pgbaton._is_tenant_lane(l.id) is true
     ) as p
     cross join lateral (
         select n.* from pgbaton.joint_turn as n

@@ -488,7 +488,7 @@ FAULTS = [
     Fault(
         "who ends a job of a full key tells nobody",
         "_release_key_slots",
-        (("where s.slot < -100", "where s.slot < -9999"),),
+        (("where pgbaton._is_key_limit_slot(s.slot)", "where s.slot < -9999"),),
         "of_a_key_no_more_than_its_limit_run",
     ),
     Fault(

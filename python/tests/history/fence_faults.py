@@ -125,7 +125,9 @@ FENCE_FAULTS = [
         "v_span.state in ('active', 'cancelling')",
     ),
     fault("_complete_one_job", "splits a key batch", "key stays / complete_job", KEY_BATCHES, ""),
-    fault("_complete_whole_spans", "splits a key batch", "key stays / complete_jobs", KEY_BATCHES, ""),
+    fault(
+        "_complete_whole_spans", "splits a key batch", "key stays / complete_jobs", KEY_BATCHES, ""
+    ),
     fault(
         "_complete_by_tokens",
         "splits a key batch",
