@@ -24,7 +24,7 @@ as $$
             offset 0
         ) as t
         where pgbaton._is_tenant_lane(_next_in_line.lane_id)
-        and case when pgbaton._has_head(t.lane_id, event_floor) then (
+            and case when pgbaton._has_head(t.lane_id, event_floor) then (
             select pgbaton._is_tenant_open(l.queue_id, l.tenant, at) from pgbaton.lane as l where l.id = t.lane_id
         ) end
         limit max_lanes

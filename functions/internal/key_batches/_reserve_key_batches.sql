@@ -18,7 +18,7 @@ begin
     for v_group in
         select h.queue_id, case
             when pgbaton._is_common_lane(h.lane_id) then ''
-                else (select l.tenant from pgbaton.lane as l where l.id = h.lane_id)
+            else (select l.tenant from pgbaton.lane as l where l.id = h.lane_id)
         end as tenant, array_agg(h::pgbaton.span) as holders
         from unnest(spans) as h
         where h.held_key is not null and h.policy is null and h.attempt = 1 and exists (

@@ -9,7 +9,7 @@ create or replace function pgbaton._narrow_filter(
 language plpgsql volatile
 as $$
 declare
-    v_shared jsonb := '[]';  -- the entries without a queue
+    v_shared jsonb := jsonb '[]';  -- the entries without a queue
     v_queue pgbaton.queue;
     v_group record;
     v_entry record;

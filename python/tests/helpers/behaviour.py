@@ -55,6 +55,9 @@ MOVED = {
     f"{WORK}.results import": f"{WORK}.values.results import",
     f"{WORK}.values import": f"{WORK}.values.worker import",
 }
+# The baseline's tests need a delay that only the server refuses, and Snooze now refuses theirs.
+OVERFLOWING = '"3000000000 months -250000000 years 1 hour"'
+STAND_INS = {f'{start}"a while")': f"{start}{OVERFLOWING})" for start in ("Snooze(", "after=")}
 # Every Python test loads the harness. It makes databases and selects tests.
 PLUGINS = ("most_cases", "prerequisites", "sampling", "tiers", "usage")
 LOADED = (*PLUGINS, "polling", "profiled", "session_pool")
@@ -96,7 +99,7 @@ def make_tree(tree: Path, code: Path) -> None:
 def follow_moves(tree: Path) -> None:
     for module in tree.glob("python/tests/**/test_*.py"):
         text = module.read_text("utf-8")
-        for old, new in MOVED.items():
+        for old, new in (MOVED | STAND_INS).items():
             text = text.replace(old, new)
         module.write_text(text, "utf-8")
 
