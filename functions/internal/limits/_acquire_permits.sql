@@ -20,7 +20,7 @@ declare
             where p.queue_id = c.queue_id and p.kind = c.kind and p.no = c.no and p.version = c.version
             for update skip locked
         ) as k
-        where c.no <> all (a_taken);
+        where c.no not in (select unnest(a_taken));
     v_limit pgbaton.queue_limit;
     v_permit record;
     v_candidates pgbaton.permit[];
