@@ -18,6 +18,7 @@ declare
         for update skip locked;
     v_span record;
     v_allowed bigint;  -- how many jobs of the span may be taken
+    v_spare bigint := 0;  -- how many further jobs the permits that are already locked admit
     v_kinds pgbaton.limit_kind[];  -- the limits, read after _acquire_permits has locked them against changes
     v_needs_permits boolean;
     v_has_key_rate boolean;
@@ -39,10 +40,24 @@ begin
         v_allowed := least(missing, v_span.hi - v_span.lo + 1);
         if limited_id is not null then
             if v_kinds is null or v_needs_permits then
-                select a.permits, a.admitted into permits, v_allowed
-                from pgbaton._acquire_permits(
-                    limited_id, v_allowed, coalesce(_pick_keyed_spans.admitted, 0), free, batch_size + 1, permits
-                ) as a;
+                if v_spare < v_allowed then
+                    v_spare := v_allowed;
+                    -- Each request reads all permits of the claim, so double them, up to the jobs in sight.
+                    if admitted >= 4 then
+                        select greatest(count(*), v_allowed) into v_spare from (
+                            select from only pgbaton.span as s
+                            where s.lane_id = _pick_keyed_spans.lane_id and s.ready
+                                and s.position between v_span.position and to_position
+                            order by s.lane_id, s.position
+                            limit least(missing, admitted)
+                        ) as n;
+                    end if;
+                    select a.permits, a.admitted into permits, v_spare
+                    from pgbaton._acquire_permits(
+                        limited_id, v_spare, coalesce(_pick_keyed_spans.admitted, 0), free, batch_size + 1, permits
+                    ) as a;
+                end if;
+                v_allowed := least(v_allowed, v_spare);
                 is_at_limit := v_allowed = 0;
                 exit when is_at_limit;
             end if;
@@ -60,6 +75,7 @@ begin
                 end if;
             end if;
             admitted := coalesce(admitted, 0) + v_allowed;
+            v_spare := v_spare - v_allowed;
         end if;
 
         first_ids := first_ids || v_span.lo;

@@ -37,7 +37,11 @@ ALWAYS_ROWS = [
     "list_workers",
     "report_and_claim of many lists",
 ]
-ALWAYS_INSTRUCTIONS = ["retry_jobs (standard)", "report_and_claim of many queues"]
+ALWAYS_INSTRUCTIONS = [
+    "retry_jobs (standard)",
+    "report_and_claim of many queues",
+    "claim_job_batch (limited)",
+]
 REPEATED_FOR_EACH_ID = {"job_statuses"}
 # The C functions that search, unnest or copy arrays and JSON.
 SCANS = re.compile(
