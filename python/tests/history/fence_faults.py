@@ -183,6 +183,6 @@ FENCE_FAULTS = [
 WORKER_FAULTS = [
     replace(f, name=f"{f.name} ({net})", net=net)
     for f in FENCE_FAULTS
-    if f.name in [f"_complete_{path}: any token" for path in ("claims", "fifo", "holders")]
+    if f.name in [f"_complete_{path}: any token" for path in ("by_tokens", "fifo", "for_hand_over")]
     for net in ("machine of busy workers", "free_run without grants")
 ]
