@@ -111,7 +111,11 @@ def test_a_lost_connection_is_reported_instead_of_a_later_bad_row(enqueue, holde
 
 
 def test_ctrl_c_while_reading_cancels_the_call(enqueue, holder, client, caplog):
-    stopped = enqueue(b"{}", lambda _: signal.raise_signal(signal.SIGINT))
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)  # background jobs ignore it
+    try:
+        stopped = enqueue(b"{}", lambda _: signal.raise_signal(signal.SIGINT))
+    finally:
+        signal.signal(signal.SIGINT, before)
     assert error_of(stopped) == (130, "")
     wait_until(lambda: not waiting_calls(holder))
     assert (total(client), caplog.records) == (0, [])
