@@ -67,9 +67,8 @@ class Batch:
         if self._left_out is not None and not _is_retried(self.call.interpret(of_call)):
             own[self._left_out] = Unstarted()
         elif self._left_out is not None and isinstance(of_call, Released):
-            own[self._left_out] = replace(
-                of_call, pause=None
-            )  # the call says nothing of its tenant
+            # The call says nothing of its tenant.
+            own[self._left_out] = replace(of_call, pause=None)
         stopped = self.call.has_seen_cancel or any(run.has_seen_cancel for run in self._runs)
         for run in self._runs:
             if stopped and run.cancel_reason and self.call.cancel_reason:
