@@ -40,6 +40,7 @@ begin
         select l.id from pgbaton.lane as l
         where l.queue_id = v_queue.id and l.tags @> v_tags
             and (failed_attempts.job_type is null or l.job_type = failed_attempts.job_type)
+        order by l.id + 0  -- sorted for width_bucket, without a scan of all lanes by id
     );
     return query
     with messages as materialized (
@@ -54,7 +55,8 @@ begin
         left join lateral (
             select n.last_retry_at from pgbaton.job_report as n where n.job_id = e.job_id offset 0
         ) as r on true
-        where e.failed_at >= since and e.failed_at < coalesce(until, 'infinity') and j.lane_id = any (v_lane_ids)
+        where e.failed_at >= since and e.failed_at < coalesce(until, 'infinity')
+            and v_lane_ids[width_bucket(j.lane_id, v_lane_ids)] = j.lane_id
         group by 1
     ), normalized as materialized (
         select m.*, pgbaton._error_cause(m.message) as cause from messages as m

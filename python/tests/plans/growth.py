@@ -150,7 +150,7 @@ MORE = {
     "declare_schedule with a key": "select pgbaton.declare_schedule('new', 'limited', '@daily', singleton_key => 'new')",
     "enqueue_job with a new tag": "select pgbaton.enqueue_job('s', tags => '{new}')",
     "enqueue_job of a new tenant": "select pgbaton.enqueue_job('shared', tags => '{tenant:new}')",
-    "claim_job_batch of tenants": "select pgbaton.claim_job_batch('w', '{shared}')",
+    "claim_job_batch of tenants": "select pgbaton.claim_job_batch('w', '{shared}', batch_size => 4)",  # fewer jobs than tenants
     "claim_job_batch of all queues": "select pgbaton.claim_job_batch('w')",
     "claim_job_batch of many queues": "select pgbaton.claim_job_batch('w', <queues>)",
     "claim_job_batch of many types": "select pgbaton.claim_job_batch('w', '{s,f}', <types>)",

@@ -52,6 +52,7 @@ SCANS = re.compile(
 SHORT_SCANS = {
     "enqueue_jobs (tenants)",  # the first 100 labels of the call
     *("complete_claim", "report_crash", "reset_running_jobs", "recover_stale_jobs"),  # 500 spans
+    *("claim_job_batch (tenants)", "report_and_claim completed_ids (tenants)"),  # 1,000 tenants
 }
 ROWS_READ = """
     select sum(
