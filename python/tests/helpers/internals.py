@@ -188,7 +188,8 @@ def add_past_sample(conn, queue: str, minutes_ago: int, age: int = 0, **counters
     """Adds a sample to the history of a queue. All of its counters must be given."""
     conn.execute(
         "insert into pgbaton.queue_sample"
-        " select q.id, -%(ago)s, t.at, t.at, %(enqueued)s, %(completed)s, %(failed_attempts)s,"
+        " select q.id, pgbaton._sample_minute(t.at), t.at, t.at,"
+        " %(enqueued)s, %(completed)s, %(failed_attempts)s,"
         " %(backlog)s, %(dead_letters)s, %(timed_jobs)s, %(wait_seconds)s, %(run_seconds)s,"
         " null, null, %(age)s"
         " from pgbaton.queue as q,"

@@ -20,8 +20,9 @@ const RESUME = /Call pgbaton\.resume_tenant\((?:E?'(?:[^']|'')*'(?:, )?){2}\)/g;
 export const withButtons = (text) => text
   .replace(RELEASE, (_, call) => `${call ? "Use " : ""}"Release jobs" in Workers`)
   .replace(RUN_NOW, 'Use "Run now" on job $1')
-  .replace(/pgbaton\.set_(queue|tenant)_limits\(\) changes/g, 'The $1\'s "Limits" button changes')
-  .replace(RESUME, 'Use "Resume" in the table of tenants on the queue\'s page');
+  .replace(/pgbaton\.set_(queue|tenant)_limits\(\) changes/g, 'The $1\'s "Limits" button changes');
+
+export const withResumeButton = (text) => text.replace(RESUME, 'Use "Resume" in the table of tenants on the queue\'s page');
 
 // Drops the closing SQL advice, since buttons do the same, except for tenants. The job's own error is left as it is.
 export function explanation(why, error) {

@@ -2,7 +2,7 @@
 import { $, button, counted, duration, el, keepRows, many, manyCounted, note, now, number, queueLink, rate, setCount, setText, svg } from "./dom.js";
 import { askJson, isNarrowed, may } from "./gateway.js";
 import { pauseButton } from "./acts.js";
-import { withButtons, withRelativeTimes } from "./explain.js";
+import { withButtons, withRelativeTimes, withResumeButton } from "./explain.js";
 import { limitsButton, limitWords } from "./limits.js";
 
 const WINDOW = 3600; // seconds that a chart shows at most
@@ -224,13 +224,17 @@ function troubles(picture) {
   const said = (check) => ({ isBad: check.status === "bad", weight: check.status === "bad" ? Infinity : 0, what: check.check_name, text: withRelativeTimes(withButtons(check.detail)), links: [] });
   const failing = new Map(picture.failing?.map((found) => [found.queue, found]));
   const ofQueues = latest.map((queue) => troubleOf(queue, failing.get(queue.queue))).filter(Boolean);
-  return [...checks.map(said), ...ofQueues, ...(picture.notes ?? []).map(noted)].sort((one, other) => other.weight - one.weight);
+  return [...checks.map(said), ...ofQueues].sort((one, other) => other.weight - one.weight);
 }
 
-// A long wait that may be intended.
-function noted({ queue, detail }) {
-  const links = [["Details", `#queue/${encodeURIComponent(queue)}`]];
-  return { isNote: true, weight: -1, what: queue, text: withRelativeTimes(withButtons(detail)), links };
+// Long waits that may be intended.
+function showNotes(notes) {
+  const list = $("#notes");
+  const texts = notes.map(({ queue, detail }) => [queue, withRelativeTimes(withResumeButton(withButtons(detail)))]);
+  const key = JSON.stringify(texts);
+  if (list.dataset.said === key) return;
+  list.dataset.said = key;
+  list.replaceChildren(...texts.map(([queue, text]) => el("li", {}, queueLink(queue), text)));
 }
 
 export function failingText({ jobs, error }) {
@@ -269,12 +273,14 @@ function showTroubles(picture) {
   const shown = showsAll ? found : found.slice(0, SHOWN);
   const list = $("#health");
   const key = JSON.stringify([shown, found.length]);
-  setText($("#fine"), found.length === 0 && !picture.queues.error ? "No problems." : "");
+  const notes = picture.notes ?? [];
+  showNotes(notes);
+  setText($("#fine"), found.length + notes.length === 0 && !picture.queues.error ? "No problems." : "");
   $("#fine").classList.remove("bad");
   if (list.dataset.said === key) return;
   list.dataset.said = key;
   list.replaceChildren(...shown.map((trouble) => el(
-    "li", { class: trouble.isBad ? "is-bad" : trouble.isNote ? "is-note" : "" }, el("b", {}, trouble.what), trouble.text,
+    "li", { class: trouble.isBad ? "is-bad" : "" }, el("b", {}, trouble.what), trouble.text,
     ...trouble.links.map(([word, href]) => el("a", { href, class: href.startsWith("?") ? "search" : "", "aria-label": `${word} of ${trouble.what}` }, word)),
   )));
   if (found.length > SHOWN) {

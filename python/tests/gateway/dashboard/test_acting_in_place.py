@@ -139,10 +139,7 @@ def test_home_notes_a_long_pause_and_leads_to_its_button(page, client, queue):
     client.set_tenant_mode(queue)
     client.enqueue_job(queue, tenant=MARKUP)
     client.pause_tenant(queue, MARKUP, "31 days")
-    note = page.locator("#health li.is-note", has_text=queue)
-    expect(page.locator("#health li").first).to_be_visible()
-    if (more := page.locator("#health .more button")).count():
-        more.click()
+    note = page.locator("#notes li", has_text=queue)
     expect(note).to_contain_text(f'Tenant "{MARKUP}" is paused until')
     expect(note).to_contain_text('Use "Resume" in the table of tenants')
     note.get_by_role("link").click()
