@@ -1,5 +1,5 @@
 -- Gives the baton of each key without a holder to its first waiting job. Returns the keys to try again because that job
--- was locked. The caller holds the baton locks.
+-- was locked, or because an open claim may be starting the holder under a key_limit. The caller holds the baton locks.
 create or replace function pgbaton._promote_unheld_keys(queue_ids integer[], singleton_keys text[])
 returns setof pgbaton.baton_release
 language plpgsql volatile
@@ -10,6 +10,20 @@ declare
 begin
     if queue_ids is null then
         return;
+    end if;
+    -- A claim that found the key full leaves it without a holder, and relies on this event if a job has ended since.
+    -- Getting the lock proves that no such claim is open (_stays_at_key_limit), so it must precede the next statement.
+    if pgbaton._has_dependencies_or_limits() then
+        return query
+        select 0::bigint, f.queue_id, f.singleton_key, null::bigint, null::xid8[]
+        from unnest(queue_ids, singleton_keys) as f (queue_id, singleton_key)
+        where case
+            when not exists (select from pgbaton._key_capacity(f.queue_id, f.singleton_key) offset 0) then false
+            when not exists (select from pgbaton._key_holders(f.queue_id, f.singleton_key) offset 0) then false
+            else not pg_try_advisory_xact_lock_shared(
+                pgbaton._advisory_class('key limit'), pgbaton._key_stripe(f.singleton_key)
+            )
+        end;
     end if;
     v_promoted := pgbaton._promote(
         queue_ids, singleton_keys, array_fill(0::bigint, array[cardinality(queue_ids)]), true

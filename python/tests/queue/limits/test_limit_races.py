@@ -632,6 +632,32 @@ def test_a_key_fills_and_has_room_again_in_two_open_transactions(
     sound()
 
 
+@pytest.mark.parametrize("level", LEVELS)
+@pytest.mark.parametrize("is_committed", [False, True])
+def test_a_third_claim_keeps_the_event_while_a_key_is_being_filled(
+    db: Session, open_session: Open, sound: Sound, level: str, is_committed: bool
+) -> None:
+    """It sees the holder that an open claim is about to start, so the key only seems to be held."""
+    create(db, "singleton", "key_limit => 2")
+    for _ in range(4):
+        db.enqueue("q", "k")
+    held = db.claim("q")
+    starting, third = open_session(), open_session()
+    starting.begin()
+    assert len(starting.claim("q")) == 1, "the second of two"
+    db.complete(held)
+    third.never_waits()
+    third.begin_with_snapshot(level)
+    if is_committed:
+        starting.commit()
+    third.refusal("select pgbaton.claim_job_batch('third', '{q}', '{none}')")
+    third.refusal("commit")
+    if not is_committed:
+        starting.commit()
+    assert [len(db.claim("q")) for _ in range(2)] == [1, 0]
+    sound()
+
+
 @pytest.mark.parametrize("how", ["complete", "cancel", "lease end"])
 def test_a_job_enqueued_while_the_last_slot_is_freed(
     db: Session, open_session: Open, clock: Clock, sound: Sound, how: str
