@@ -55,7 +55,8 @@ def subtracts_an_instant(node: ast.AST) -> bool:
 
 def test_no_call_uses_the_clients_wall_clock() -> None:
     # Workers of all machines wake at the same second of the minute, to share one maintenance.
-    may = {"timers.py", *LOOKS}
+    # A handler's point in time for Snooze is sent as the duration until then.
+    may = {"timers.py", "delays.py", *LOOKS}
     found = found_in_package(asks_the_wall_clock)
     assert [call for call in found if not may & set(call[0].parts)] == []
     assert [call for call in found if call[0].name == "timers.py"]  # what it looks for is seen
