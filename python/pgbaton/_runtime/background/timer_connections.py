@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from copy import copy
@@ -14,6 +15,7 @@ import psycopg
 
 from pgbaton._runtime import timing
 from pgbaton._runtime.shared.database import Database
+from pgbaton._runtime.shared.log import EventLog
 
 
 class Detour:
@@ -58,10 +60,16 @@ class TimerConnection:
     leaves_read_only = True
 
     def __init__(
-        self, main: Database, spare: Database, users: set[TimerConnection], is_rare: bool
+        self,
+        log: EventLog,
+        main: Database,
+        spare: Database,
+        users: set[TimerConnection],
+        is_rare: bool,
     ) -> None:
         self.client = copy(main.client)  # shares the record of what has been logged
         self.client._pool = self
+        self._log = log
         self._main = main
         self._spare = spare
         self._users = users
@@ -102,6 +110,8 @@ class TimerConnection:
     def _note_call(self, began: float, is_cold: bool) -> None:
         timer, now = asyncio.current_task(), monotonic()
         if is_slow := now - began > timing.SLOW_TIMER:
+            message = f"waited {now - began:.1f} s for a timer, so timers use a spare connection"
+            self._log.worker(logging.DEBUG, "slow timer", message)
             self._detour.note_slow(timer, began, now)
         else:
             self._detour.note_quick(timer)

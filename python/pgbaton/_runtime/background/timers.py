@@ -24,7 +24,9 @@ MINUTE = 60.0
 async def start_timers(context: Context) -> None:
     """A burst runs maintenance before its first claim, so that due schedules have their jobs."""
     database, settings = context.database, context.settings
-    group = partial(TimerConnection, database, context.timer_database, set[TimerConnection]())
+    group = partial(
+        TimerConnection, context.log, database, context.timer_database, set[TimerConnection]()
+    )
     of_tasks = group(is_rare=False)
     for timer in context.app.hooks.timers:
         seconds = await database.retrying(partial(timer, database.client))
