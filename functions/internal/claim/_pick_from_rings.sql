@@ -87,6 +87,15 @@ begin
         for v_turn in v_turns loop
             v_rows := v_rows + 1;
             v_after := v_turn.place;
+            if v_turn.tenant is null and v_turn.ring_id is null then
+                -- Retention may delete an idle lane of a joint turn. The next round serves the other lanes.
+                if not exists (select from pgbaton.lane as l where l.id = v_turn.lane_id) then
+                    perform pgbaton._split_joint_turns(queue_id, priority, array[v_turn.place], array[v_turn.lane_id]);
+                    passed := passed || v_turn.lane_id;
+                    v_has_more := true;
+                    continue;
+                end if;
+            end if;
             if v_turn.tenant is null then
                 v_has_skipped := true;
                 -- Through a joint turn, or under the queue's limit, a claim also locks the turns of other workers.
