@@ -20,9 +20,11 @@ begin
         where case
             when not exists (select from pgbaton._key_capacity(f.queue_id, f.singleton_key) offset 0) then false
             when not exists (select from pgbaton._key_holders(f.queue_id, f.singleton_key) offset 0) then false
-            else not pg_try_advisory_xact_lock_shared(
+            when not pg_try_advisory_xact_lock_shared(
                 pgbaton._advisory_class('key limit'), pgbaton._key_stripe(f.singleton_key)
-            )
+            ) then true
+            when pgbaton._is_read_committed() then false
+            else pgbaton._has_unseen_commit()  -- the claim may have committed, and the snapshot still shows the holder
         end;
     end if;
     v_promoted := pgbaton._promote(

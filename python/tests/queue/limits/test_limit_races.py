@@ -632,20 +632,25 @@ def test_a_key_fills_and_has_room_again_in_two_open_transactions(
     sound()
 
 
+def fill_a_key_in_an_open_claim(db: Session, starting: Session) -> dict[int, int]:
+    """Returns the job that runs in the other of the two slots. Two more jobs wait."""
+    create(db, "singleton", "key_limit => 2")
+    for _ in range(4):
+        db.enqueue("q", "k")
+    held = db.claim("q")
+    starting.begin()
+    assert len(starting.claim("q")) == 1, "the second of two"
+    return held
+
+
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("is_committed", [False, True])
 def test_a_third_claim_keeps_the_event_while_a_key_is_being_filled(
     db: Session, open_session: Open, sound: Sound, level: str, is_committed: bool
 ) -> None:
     """It sees the holder that an open claim is about to start, so the key only seems to be held."""
-    create(db, "singleton", "key_limit => 2")
-    for _ in range(4):
-        db.enqueue("q", "k")
-    held = db.claim("q")
     starting, third = open_session(), open_session()
-    starting.begin()
-    assert len(starting.claim("q")) == 1, "the second of two"
-    db.complete(held)
+    db.complete(fill_a_key_in_an_open_claim(db, starting))
     third.never_waits()
     third.begin_with_snapshot(level)
     if is_committed:
@@ -654,6 +659,47 @@ def test_a_third_claim_keeps_the_event_while_a_key_is_being_filled(
     third.refusal("commit")
     if not is_committed:
         starting.commit()
+    assert [len(db.claim("q")) for _ in range(2)] == [1, 0]
+    sound()
+
+
+def test_a_worker_keeps_its_own_event_while_a_key_is_being_filled(
+    db: Session, open_session: Open, sound: Sound
+) -> None:
+    """The claim of report_and_claim processes the event that its completion has just left."""
+    starting = open_session()
+    held = fill_a_key_in_an_open_claim(db, starting)
+    kinds = db.rows(
+        "select kind from pgbaton.report_and_claim("
+        "worker_id => 'w', completed_ids => %s, completed_tokens => %s)",
+        list(held),
+        list(held.values()),
+    )
+    assert kinds == [("next",)]
+    starting.commit()
+    assert [len(db.claim("q")) for _ in range(2)] == [1, 0]
+    sound()
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_the_claim_that_fills_a_key_commits_while_its_event_is_processed(
+    db: Session, open_session: Open, sound: Sound, level: str
+) -> None:
+    """An older snapshot then gets the lock of the key_limit, and still shows the holder."""
+    starting, third = open_session(), open_session()
+    db.complete(fill_a_key_in_an_open_claim(db, starting))
+    original = db.one("select pg_get_functiondef('pgbaton._resume_holders'::regproc)")
+    db.rows(original.replace("\nbegin\n", "\nbegin perform pg_advisory_xact_lock_shared(17);\n"))
+    try:
+        starting.rows("select pg_advisory_xact_lock(17)")
+        third.begin(level)
+        claim = third.start("select pgbaton.claim_job_batch('third', '{q}', '{none}')")
+        claim.until_blocked(starting)
+        starting.commit()
+        assert claim.rows() == []
+        third.commit()
+    finally:
+        db.rows(original)
     assert [len(db.claim("q")) for _ in range(2)] == [1, 0]
     sound()
 
