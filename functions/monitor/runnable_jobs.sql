@@ -15,14 +15,16 @@ set jit = off
 as $$
 declare
     v_worked constant integer[] := pgbaton._allowed_queues('work');
+    v_monitored constant integer[] := pgbaton._allowed_queues('monitor');
     v_queue_ids integer[];
 begin
     perform pgbaton._check_max_rows('most', most, 1000000);
     if queue is null then
-        v_queue_ids := pgbaton._allowed_queues('monitor') || v_worked;
+        -- Null stands for all queues, but || would ignore it.
+        v_queue_ids := case when v_monitored is not null and v_worked is not null then v_monitored || v_worked end;
     else
         v_queue_ids := pgbaton._queue_filter(
-            queue, case when (pgbaton._require_queue(queue)).id = any (v_worked) then 'work' else 'monitor' end
+            queue, case when (pgbaton._require_queue(queue)).id <> all (v_worked) then 'monitor' else 'work' end
         );
     end if;
     return query
