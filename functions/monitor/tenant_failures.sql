@@ -41,7 +41,7 @@ begin
     select l.tenant collate "default", sum(c.retrying)::bigint, sum(c.failed)::bigint, sum(c.snoozed)::bigint
     from lanes as c
     cross join lateral (select n.tenant from pgbaton.lane as n where n.id = c.lane_id offset 0) as l
-    where l.tenant is not null
+    where l.tenant <> ''
     group by l.tenant
     order by l.tenant;
 end;
