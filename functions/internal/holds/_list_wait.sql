@@ -61,6 +61,8 @@ begin
     if v_list.jobs >= min_jobs or v_list.is_urgent or v_list.since > v_now then
         return interval '0';
     end if;
+    -- Any worker's heartbeat brings its max_wait into health(), so no value may overflow. The cap is about 100 years.
+    max_wait := make_interval(secs => least(greatest(extract(epoch from max_wait), 0), 3.2e9));
     return greatest(pgbaton._add_interval(v_list.since, max_wait) - v_now, interval '0');
 end;
 $$;
