@@ -1,7 +1,7 @@
 -- Fast path for running jobs of the first job's FIFO queue: one statement deletes them, writes their history and
 -- promotes their successors. Returns the completed id ranges as spans with only lo, hi and state, or null if there are
--- none. lease_tokens has one token for all jobs, or one for each if job_ids is sorted. The caller has ruled out grants
--- and key batches.
+-- none. lease_tokens has one token for all jobs, or one for each if job_ids is sorted. The caller has ruled out a
+-- queue-restricted role and key batches.
 create or replace function pgbaton._complete_fifo(job_ids bigint[], lease_tokens bigint[])
 returns pgbaton.span[]
 language plpgsql volatile
