@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from functools import lru_cache
@@ -1001,11 +1001,17 @@ _NEWER_COLUMNS = frozenset(
         "snoozed",
         "holds",
         "held_since",
+        "is_silent",
         "subscribed_queues",
         "subscribed_job_types",
     }
 )
 """Last fields with a default, which a database that is not upgraded yet lacks."""
+
+
+def _with_silence(worker: WorkerInfo) -> WorkerInfo:
+    """For a database that does not say which workers are silent."""
+    return replace(worker, is_silent=(worker.silent_for or timedelta()) > timedelta(minutes=2))
 
 
 @lru_cache
@@ -1021,6 +1027,8 @@ def _reader(kind: type[Any], columns: tuple[str, ...]) -> Callable[[tuple[Any, .
     if kind is ClaimedJob:
         make = job_maker(ClaimedJob)
         return lambda row: make(pick(row))
+    if kind is WorkerInfo and "is_silent" in absent:
+        return lambda row: _with_silence(WorkerInfo(*pick(row)))
     enums = [
         (place, kind)
         for place, hint in enumerate(wanted.values())

@@ -11,6 +11,7 @@ from load import wait_until
 from routes import TO_NEXT, routes
 
 from pgbaton import Client, IncompatibleServer, Worker
+from pgbaton.metrics import Collector
 
 pytestmark = pytest.mark.slow
 
@@ -27,6 +28,19 @@ def test_a_worker_asks_for_the_upgrade_that_it_needs(route):
         worker.run(burst=True)
     route.upgrade(dsn)
     assert worker.run(burst=True).completed == 1
+
+
+@routes("0.4.0 plain")
+def test_workers_are_listed_and_measured_before_the_upgrade(route):
+    dsn = route.install(route.old, "older")
+    with Client(dsn) as client, psycopg.connect(dsn, autocommit=True) as conn:
+        client.worker_heartbeat("gone", 1)
+        conn.execute("update pgbaton.worker set heartbeat_at = heartbeat_at - interval '3 minutes'")
+        client.worker_heartbeat("here", 1)
+        silent = {worker.worker_id: worker.is_silent for worker in client.list_workers()}
+        metrics = {metric.name: metric.samples for metric in Collector(client).collect()}
+    assert silent == {"gone": True, "here": False}
+    assert [metrics[name][0].value for name in ("pgbaton_up", "pgbaton_workers")] == [1, 1]
 
 
 @routes(*TO_NEXT)
