@@ -104,7 +104,7 @@ def _command(call: re.Match[str]) -> str:
         del given[0]
     if function in ("set_queue_limits", "set_tenant_limits") and "…" in call[2]:
         # Without options, `queue limit` removes all limits.
-        given.insert(0 if given[0] == "--" else len(given), "OPTIONS")
+        given.insert(0 if given[:1] == ["--"] else len(given), "OPTIONS")
     return f"`{' '.join(['pgbaton', command, *given])}`"
 
 

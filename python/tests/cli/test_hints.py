@@ -92,6 +92,10 @@ def test_a_long_error_takes_no_time(text: str) -> None:
     )
 
 
+def test_a_call_without_a_queue_in_a_jobs_error_is_no_crash() -> None:
+    assert _hints.in_commands("see set_queue_limits(…)") == "see `pgbaton queue limit OPTIONS`"
+
+
 def test_an_id_stays_in_the_command() -> None:
     assert _hints.in_commands("Call pgbaton.why_not_running(7) for details.") == (
         "Call `pgbaton job why 7` for details."
