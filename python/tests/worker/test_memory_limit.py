@@ -85,6 +85,21 @@ def test_other_signs_of_a_failed_allocation():
     assert not is_out_of_memory(circular)
 
 
+@pytest.mark.parametrize(
+    ("message", "is_memory"),
+    [
+        ("Unable to allocate 7.45 GiB for an array", True),
+        ("can't allocate memory: you tried to allocate 4000 bytes", True),
+        ("could not allocate block of size 262144", True),
+        ("Failed to allocate 1200000000 bytes", True),
+        ("could not allocate a seat for booking 17", False),
+        ("failed to allocate an IP address", False),
+    ],
+)
+def test_an_error_of_the_application_that_says_allocate_repeats_no_job(message, is_memory):
+    assert is_out_of_memory(RuntimeError(message)) is is_memory
+
+
 def test_the_second_start_counts_against_a_rate(run, client):
     client.set_queue_limits("mail", rate_count=2, rate_interval="1 hour")
     jobs, calls = run({"keep": 2500}, {"use": 2500})

@@ -9,7 +9,8 @@ from pathlib import Path
 
 EXHAUSTED = re.compile(
     r"out of memory|insufficient memory|not enough memory|bad_alloc|failed to map segment"
-    r"|(cannot|can't|could not|unable to|failed to) (allocate|start new thread)",
+    r"|(cannot|can't|could not|unable to|failed to) (start new thread|allocate"
+    r".{0,60}(memory|bytes|buffer|\bsize\b|\d ?[kmgt]i?b\b))",  # and not a seat or an address
     re.IGNORECASE,
 )
 """How the system and native libraries report a refused allocation, other than as MemoryError."""
