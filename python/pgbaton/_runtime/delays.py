@@ -44,16 +44,17 @@ UNITS = {
 }
 """Seconds by the first ten letters of a unit, which are all that PostgreSQL reads."""
 NUMBER = r"(?:\d+(?:\.\d*)?|\.\d+)"
-PART = re.compile(
-    rf"[\s,@]*(?P<sign>[+-]?)\s*(?:(?P<clock>\d+:(?:\d+:)?{NUMBER})|(?P<months>\d+-\d+)"
-    rf"|(?P<number>{NUMBER})\s*(?P<unit>[a-z]*))(?![.:-])[\s,]*",
+FIELD = re.compile(
+    r"(?P<word>[a-z]++)(?![./-])|(?:(?P<sign>[+-])\s*)?(?:(?P<clock>\d+:[\d:.]*)"
+    r"|(?P<months>\d+-(?:\d++(?!-)|(?![\da-z-])))|(?P<number>\d+\.?\d*|\.\d*))"
+    r"|(?P<stray>[a-z+-]|[^\s!-~])",
     re.ASCII,
 )
-ISO_FORMS = (
-    re.compile("P{0}Y)?{0}M)?{0}W)?{0}D)?(?:T{0}H)?{0}M)?{0}S)?)?".format(f"(?:(-?{NUMBER})")),
-    re.compile(r"P(\d{4})-?(\d\d)-?()(\d\d)(?:T(\d\d):?(\d\d):?(\d\d(?:\.\d+)?))?"),
-)
-ISO_UNITS = (YEAR, 30 * DAY, 7 * DAY, DAY, 3600, 60, 1)
+"""A field of an interval. PostgreSQL skips the spaces and punctuation between them."""
+CLOCK = re.compile(r"(\d+):(\d*)(?::(\d*))?(\.\d*)?")
+ISO_NUMBER = rf"(-?{NUMBER}(?:[eE][+-]?\d+)?)"
+ISO_DATE = {"Y": YEAR, "M": 30 * DAY, "D": DAY, "W": 7 * DAY}
+ISO_TIME = {"H": 3600, "M": 60, "S": 1}
 
 
 def seconds_of(delay: Delay) -> float:
@@ -114,40 +115,70 @@ def _unix_time(text: str) -> datetime:
 
 
 def _duration(text: str) -> float:
-    """The seconds of an interval in PostgreSQL's own syntax, which includes a bare number."""
-    text, ago, rest = text.lower().partition("ago")
+    """The seconds of an interval in PostgreSQL's own syntax, which includes a bare number.
+
+    It is read from the right, as the server does. The server refuses some odd texts that pass here.
+    """
     amounts: dict[float, float] = {}
-    position = 0
-    while part := PART.match(text, position):
-        position = part.end()
-        if part["clock"]:
-            fields = [float(field) for field in part["clock"].split(":")]
-            if len(fields) == 2:  # with a fraction they are minutes and seconds
-                fields.insert(0 if "." in part["clock"] else 2, 0)
-            if fields[1] >= 60 or fields[2] >= 61:
-                raise ValueError(text)
-            unit, amount = UNITS["s"], fields[0] * 3600 + fields[1] * 60 + fields[2]
-        elif part["months"]:
-            years, months = map(float, part["months"].split("-"))
+    unit, direction = UNITS["s"], 1
+    for field in reversed(list(FIELD.finditer(text.lower()))):
+        if field["stray"]:
+            raise ValueError(text)
+        if field["word"] == "ago":
+            direction = -1
+            continue
+        if field["word"]:
+            unit = UNITS[field["word"][:10]]
+            continue
+        if field["clock"]:
+            unit, amount = UNITS["s"], _clock(field["clock"])
+        elif field["months"]:
+            years, months = (float(part or 0) for part in field["months"].split("-"))
             if months >= 12:
                 raise ValueError(text)
             unit, amount = UNITS["mon"], years * 12 + months
         else:
-            is_before_time = re.match(r"[+-]?[\d.]+\s*[:h]", text[position:])
-            unit = UNITS[part["unit"][:10] or ("d" if is_before_time else "s")]
-            amount = float(part["number"])
+            amount = float("0" + field["number"])
         if unit in amounts:
             raise ValueError(text)
-        amounts[unit] = -amount if part["sign"] == "-" else amount
-    if not amounts or position < len(text) or rest.strip():
+        amounts[unit] = -amount if field["sign"] == "-" else amount
+        if field["clock"] or unit == UNITS["h"]:  # a bare number before a time is days
+            unit = UNITS["d"]
+    if not amounts:
         raise ValueError(text)
-    return sum(unit * amount for unit, amount in amounts.items()) * (-1 if ago else 1)
+    return direction * sum(unit * amount for unit, amount in amounts.items())
+
+
+def _clock(text: str) -> float:
+    if (found := CLOCK.fullmatch(text)) is None:
+        raise ValueError(text)
+    hours, minutes, seconds, fraction = (float("0" + part) for part in found.groups(""))
+    if found[3] is None and found[4]:  # two fields with a fraction are minutes and seconds
+        hours, minutes, seconds = 0, hours, minutes
+    if minutes >= 60 or seconds > 60:
+        raise ValueError(text)
+    return hours * 3600 + minutes * 60 + seconds + fraction
 
 
 def _iso_duration(text: str) -> float:
-    for form in ISO_FORMS:
-        if (found := form.fullmatch(text)) and any(found.groups()):
-            return sum(float(n or 0) * u for n, u in zip(found.groups(), ISO_UNITS, strict=True))
+    if not text.startswith("P") or text == "P":
+        raise ValueError(text)
+    date, *times = text[1:].split("T")
+    seconds = _iso_part(date, ISO_DATE, r"(\d{4})(\d\d)(\d\d)(?:\.\d*)?", "-")
+    return seconds + sum(
+        _iso_part(t, ISO_TIME, r"(\d\d)(\d\d)(\d\d)(?:\.\d*)?", ":") for t in times
+    )
+
+
+def _iso_part(text: str, units: dict[str, int], compact: str, separator: str) -> float:
+    """A date or a time: numbers with their letters, or up to three fields in order."""
+    lettered = f"{ISO_NUMBER}([{''.join(units)}])"
+    if re.fullmatch(f"(?:{lettered})*", text):
+        return sum(float(number) * units[letter] for number, letter in re.findall(lettered, text))
+    further = f"(?:{separator}{ISO_NUMBER})?"
+    if found := re.fullmatch(compact, text) or re.fullmatch(ISO_NUMBER + 2 * further, text):
+        fields = zip(found.groups("0"), units.values(), strict=False)
+        return sum(float(number) * unit for number, unit in fields)
     raise ValueError(text)
 
 

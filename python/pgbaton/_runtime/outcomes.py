@@ -15,10 +15,11 @@ import pickle
 import re
 import traceback
 from collections.abc import Callable, Mapping
+from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from decimal import Decimal
-from typing import Any, Literal, TypeAlias, TypeGuard
+from typing import Any, Literal, TypeAlias, TypeGuard, cast
 
 from pgbaton._client.tracing import type_name
 from pgbaton._runtime import timing
@@ -28,6 +29,7 @@ from pgbaton._serde.arguments import (
     Interval,
     argument,
     check_function,
+    interval,
     result_value,
     wrong_type,
 )
@@ -47,6 +49,22 @@ ONLY_A_REPR = re.compile(r"\w*[\[(]?<[\w.]+(?: object)? at 0x[0-9a-fA-F]+[^<>]*>
 """The message of a wrapper, such as `RetryError[<Future at 0x7f01 raised OSError>]`."""
 MAX_CAUSES = 10
 NOT_AWAITED = "the handler returned a coroutine, which never ran: await it in an `async def`"
+CURRENT_JOB: ContextVar[Any] = ContextVar("pgbaton_job")
+"""Set while a handler runs."""
+
+
+def _check_delay(delay: Delay) -> None:
+    """Raises what is wrong with it in a handler.
+
+    Elsewhere it is a rule or a constant, whose value must not keep a worker from its other jobs.
+    """
+    try:
+        seconds_of(delay)
+    except (TypeError, ValueError) as refusal:
+        if CURRENT_JOB.get(None) is not None or not isinstance(delay, Interval | None):
+            raise
+        interval(delay)  # raises if it is ambiguous
+        log.warning("%s; until then, each attempt that uses this delay fails", refusal)
 
 
 class Retry(Exception):
@@ -61,7 +79,7 @@ class Retry(Exception):
             means at once. Default: the job's or the queue's delay.
 
     Raises:
-        TypeError, ValueError: `after` is no delay, or longer than 100 years.
+        TypeError, ValueError: `after` is no delay, or longer than 100 years; as for `Snooze`.
     """
 
     def __init__(
@@ -78,7 +96,7 @@ class Retry(Exception):
                 message, after = ASKED_FOR_RETRY, message
         super().__init__(message)
         if after is not None:
-            seconds_of(after)  # raises what is wrong with it
+            _check_delay(after)
         self.after = after
 
 
@@ -121,13 +139,15 @@ class Snooze(Exception):
 
     Raises:
         TypeError, ValueError: it is no delay, or longer than 100 years; or the pause is unknown.
+            Outside a handler, as in a rule, invalid text or too long a duration is only logged,
+            and fails each attempt that uses it.
     """
 
     _pause: Literal["tenant", "queue"] | None = None  # a subclass may have a `pause` of its own
 
     def __init__(self, delay: Delay, *, pause: Literal["tenant", "queue"] | None = None) -> None:
         super().__init__(f"again {'at' if isinstance(delay, datetime) else 'in'} {delay}")
-        seconds_of(delay)  # raises what is wrong with it
+        _check_delay(delay)
         if pause not in (None, "tenant", "queue"):
             raise ValueError(f'pause is {pause!r:.100}: pass "tenant" or "queue"')
         self.delay = delay
@@ -257,8 +277,11 @@ def _ruled(error: BaseException, ruling: Ruling | None) -> Failed | Released:
             return Released(run_in, pause=ruling._pause)
         if isinstance(ruling, Retry) and ruling.after is not None:
             retry_in = retry_interval(ruling.after)
-    except (TypeError, ValueError) as refusal:  # the delay was assigned after `__init__`
-        return _ruled(refusal.with_traceback(error.__traceback__), None)
+    except (TypeError, ValueError) as refusal:  # it was made outside a handler, or changed later
+        if ruling is error:
+            return _ruled(refusal.with_traceback(error.__traceback__), None)
+        message = f"{message_of(error)} (the delay of its rule is invalid: {refusal})"
+        return replace(cast(Failed, _ruled(error, None)), message=cleaned(message))
     permanent = isinstance(ruling, Fail) and ruling.permanent
     report = "" if isinstance(error, Retry) else _traceback(error)
     kind, is_requested = type_name(type(error)), isinstance(ruling, Retry)

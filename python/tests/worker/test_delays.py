@@ -3,6 +3,7 @@
 import copy
 import pickle
 import random
+from contextvars import copy_context
 from datetime import UTC, datetime, timedelta, timezone
 from email.utils import format_datetime
 
@@ -11,9 +12,10 @@ import pytest
 from workers import running, wait_until
 
 from pgbaton import Retry, Snooze, Worker
-from pgbaton._runtime.delays import LONGEST, UNITS, seconds_of
-from pgbaton._runtime.outcomes import of_error
+from pgbaton._runtime.delays import DAY, LONGEST, UNITS, seconds_of
+from pgbaton._runtime.outcomes import CURRENT_JOB, of_error
 from pgbaton._runtime.reporting.snoozes import ImmediateSnoozes
+from pgbaton._serde.arguments import _MISREAD_INTERVAL
 from pgbaton.testing import run_jobs
 
 HOUR = timedelta(hours=1)
@@ -36,6 +38,12 @@ POINTS = {
     "ISO 8601": lambda at: at.isoformat(),
     "Unix time": lambda at: f" {at.timestamp():.0f}",
 }
+
+
+def in_a_handler(make, delay):
+    context = copy_context()
+    context.run(CURRENT_JOB.set, object())
+    return context.run(make, delay)
 
 
 @pytest.mark.parametrize("delay", [*PASSED, *ZERO, timedelta(microseconds=1)], ids=str)
@@ -90,12 +98,41 @@ def test_a_point_in_time_becomes_the_time_until_then(form):
 def test_anything_else_is_refused_at_once(delay, kind, says):
     for make in (Snooze, lambda delay: Retry(after=delay)):
         with pytest.raises(kind, match=says):
-            make(delay)
+            in_a_handler(make, delay)
 
 
 def test_a_snooze_needs_a_delay():
     with pytest.raises(TypeError, match="None is not a delay"):
-        Snooze(None)
+        in_a_handler(Snooze, None)
+
+
+@pytest.mark.parametrize("delay", [120, b"120", "1,5h", datetime(2030, 1, 1)], ids=str)
+def test_a_wrong_type_or_ambiguous_text_is_refused_outside_a_handler_too(delay):
+    with pytest.raises((TypeError, ValueError), match=r"is not a|ambiguous|no time zone"):
+        Snooze(delay)
+
+
+@pytest.mark.parametrize("delay", ["a while", timedelta.max, None], ids=str)
+def test_a_rule_or_constant_with_a_bad_delay_fails_only_its_attempts(dsn, client, delay, caplog):
+    constant, worker = Snooze(delay), Worker(dsn)
+    assert "each attempt that uses this delay fails" in caplog.text
+
+    @worker.handler("mail", rules={KeyError: Snooze(delay)})
+    def send(job):
+        if job.payload == "made here":
+            with pytest.raises((TypeError, ValueError), match="delay"):
+                Snooze(delay)
+        else:
+            raise KeyError("gone") if job.payload == "rule" else constant
+
+    ids = [client.enqueue_job("mail", p, max_attempts=1) for p in ("made here", "rule", "constant")]
+    worker.run(burst=True)
+    made, ruled, raised = map(client.get_job, ids)
+    assert (made.state, ruled.state, raised.state) == ("completed", "failed", "failed")
+    assert ruled.error_message.startswith("KeyError: 'gone'")
+    assert "the delay of its rule is invalid" in ruled.error_message
+    assert raised.error_message.startswith(("TypeError", "ValueError"))
+    assert raised.error_message.endswith("in send)")
 
 
 def test_a_bad_delay_that_is_assigned_later_fails_the_attempt():
@@ -136,6 +173,32 @@ def test_text_is_read_as_the_server_reads_it(dsn):
                     seconds_of(text)
             elif not text.endswith(("h 1", "h 90")):  # refused as ambiguous
                 assert seconds_of(text) == pytest.approx(expected), text
+
+
+def test_no_text_that_the_server_accepts_is_refused(dsn):
+    chance = random.Random(1)  # noqa: S311
+    pieces = ["1", "30", "2.", ".5", "1:30", "1:", "1-2", "s", "min", "h", "day", *"   ,;@+-./('_"]
+    iso = ["1", "30", "0001", "1.5", "040506", *"TT-:YMWDHS"]
+    texts = ['"30"', "30;", "(5 min)", "1 hour; 5 min", "PT1:30:00", "P0001-02", "PT1e2S", "PT"]
+    texts += ["".join(chance.choices(pieces, k=chance.randint(2, 5))) for _ in range(3000)]
+    texts += ["P" + "".join(chance.choices(iso, k=chance.randint(1, 5))) for _ in range(1000)]
+    is_delay = """
+        create function pg_temp.is_delay(given text) returns boolean language plpgsql as $$
+        begin
+            return given::interval between '0' and '30 years';
+        exception when data_exception then
+            return false;
+        end $$
+    """
+    with psycopg.connect(dsn) as conn:
+        conn.execute(is_delay)
+        query = "select t from unnest(%s::text[]) as t where pg_temp.is_delay(t)"
+        accepted = [text for (text,) in conn.execute(query, [texts])]
+    assert accepted[:5] == texts[:5]
+    for text in accepted:
+        if not _MISREAD_INTERVAL.search(text):
+            assert seconds_of(text) >= 0, text
+    assert [seconds_of(text) for text in texts[:8]] == [30, 30, 300, 3900, 5400, 420 * DAY, 100, 0]
 
 
 @pytest.mark.parametrize("pause", [None, "queue"])

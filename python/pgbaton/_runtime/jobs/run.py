@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from pgbaton._client.leases import STILL_HELD
 from pgbaton._runtime.jobs.pauses import ClaimPauses
 from pgbaton._runtime.outcomes import (
+    CURRENT_JOB,
     NO_RESULT,
     Cancelled,
     Completed,
@@ -115,7 +116,7 @@ class RunningJob(ClaimedJob):
 running_job = job_maker(RunningJob)
 set_run = RunningJob.__dict__["_run"].__set__
 
-CURRENT: ContextVar[RunningJob] = ContextVar("pgbaton_job")
+CURRENT: ContextVar[RunningJob] = CURRENT_JOB
 
 
 def current_job() -> RunningJob:
