@@ -76,9 +76,18 @@ def server_dsn() -> Iterator[str]:
         # effects bring them about themselves; only the long runs of `make proof` need it.
         settings = {"autovacuum": "on" if IS_PROOF else "off", **profiled.settings()}
         with temporary_server(settings=settings) as server:
+            hash_password_once(server.dsn(tcp=True))
             yield server.dsn(tcp=True)
     else:
         raise ValueError(f"PGBATON_TEST_DB is {kind}: use auto, dsn, docker or embedded")
+
+
+def hash_password_once(dsn: str) -> None:
+    """The default of 4,096 rounds takes most of the time of a login. PostgreSQL 15 has no other."""
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        if conn.info.server_version >= 160000:
+            conn.execute("set scram_iterations = 1")
+            conn.execute(sql.SQL("alter role current_user password {}").format(conn.info.password))
 
 
 @contextmanager
