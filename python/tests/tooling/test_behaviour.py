@@ -182,7 +182,7 @@ def test_only_the_full_form_runs_spark_and_the_cases_of_proof(monkeypatch, tmp_p
     assert words_of_commands("--all") == {*files, "PGBATON_PROOF"}
 
 
-@pytest.mark.slow
+@pytest.mark.proof
 @pytest.mark.timeout(600)
 def test_planted_changes_of_behaviour_fail_the_check(tmp_path):
     """Neither change touches a name or a signature."""

@@ -20,6 +20,7 @@ def test_the_first_jobs_are_sent_but_not_timed(server_dsn):
     assert (sorted(sent), sorted(sent_at)) == ([1, 2, 3, 4], [3, 4])
 
 
+@pytest.mark.proof
 def test_waits_and_the_cost_of_a_connection_are_printed(capsys):
     assert latency.main(["--cells", "idle/pgbaton-keyed", "--scale", "0.04"]) == 0
     rows = [line.strip("| ").split(" | ") for line in capsys.readouterr().out.splitlines()]

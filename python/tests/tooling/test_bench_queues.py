@@ -57,6 +57,7 @@ def filled(queue: Queue, dsn: str, *fills: Fill) -> None:
 
 
 @pytest.mark.parametrize("singly", [False, True])
+@pytest.mark.proof
 def test_two_consumers_do_every_job_once(installed: tuple[Queue, str], singly: bool) -> None:
     queue, dsn = installed
     fill = Fill(300, singly=singly, batch=7)
@@ -70,6 +71,7 @@ def test_two_consumers_do_every_job_once(installed: tuple[Queue, str], singly: b
         assert queue.left(conn) == 0
 
 
+@pytest.mark.proof
 def test_a_job_of_a_batch_is_acknowledged_alone(installed: tuple[Queue, str]) -> None:
     queue, dsn = installed
     filled(queue, dsn, Fill(10))
@@ -80,6 +82,7 @@ def test_a_job_of_a_batch_is_acknowledged_alone(installed: tuple[Queue, str]) ->
         assert queue.left(conn) == 9
 
 
+@pytest.mark.proof
 def test_drain_keeps_the_order_of_keys_and_does_not_wait_for_others(server_dsn: str) -> None:
     queue = Pgbaton()
     hot, others = Fill(50, keys=1), Fill(20, keys=1000, first=50)
@@ -108,6 +111,7 @@ def test_the_order_check_detects_violations(batches: list[Batch]) -> None:
         verify_order(Pgbaton(), batches, lambda index: 0)
 
 
+@pytest.mark.proof
 def test_eight_jobs_of_a_key_run_at_once_and_each_once(server_dsn: str) -> None:
     queue = PgbatonKeyLimit()
     fill = Fill(60, keys=3)
@@ -118,6 +122,7 @@ def test_eight_jobs_of_a_key_run_at_once_and_each_once(server_dsn: str) -> None:
     assert (run.jobs, run.is_complete) == (60, True)
 
 
+@pytest.mark.proof
 def test_a_limited_queue_is_drained_by_many(server_dsn: str) -> None:
     queue = Pgbaton()
     fill = Fill(40, batch=1)

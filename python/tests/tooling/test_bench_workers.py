@@ -83,6 +83,7 @@ def test_the_ratios_are_of_medians() -> None:
     assert "| 0.05 of PgQueuer, 0.90 of capacity ÷ 100 ms |" in text
 
 
+@pytest.mark.proof
 def test_our_cells_run_and_pass_their_checks(capsys: pytest.CaptureFixture[str]) -> None:
     names = ["plain/pgbaton-task", "plain/pgbaton-singly", "one-key/pgbaton"]
     names += ["one-key/bare-loop", "zipf/pgbaton", "steady/pgbaton"]
@@ -100,6 +101,7 @@ def test_production_is_compared_with_the_plain_cell_of_its_own_checkout() -> Non
     assert "| 0.80 of capacity ÷ 20 ms, 50.0 times the plain cell's 40 µs | 1 | 2,000 |" in text
 
 
+@pytest.mark.proof
 def test_the_other_checkout_runs_its_own_package(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -121,6 +123,7 @@ def test_the_other_checkout_runs_its_own_package(
     assert "FAILED production/pgbaton (other)" in output
 
 
+@pytest.mark.proof
 def test_the_cost_of_keys_is_compared_with_no_key(capsys: pytest.CaptureFixture[str]) -> None:
     assert keyed_cost.main(["--only", "^key batches", "--runs", "1", "--scale", "0.1"]) == 0
     rows = [line.split(" | ") for line in capsys.readouterr().out.splitlines() if "batches" in line]

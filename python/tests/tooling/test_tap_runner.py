@@ -1,4 +1,7 @@
-"""The pgTAP runner fails when it must: files with every kind of defect, run on a real server."""
+"""The pgTAP runner fails when it must: files with every kind of defect, run on a real server.
+
+Each run installs pgbaton, so CI runs only the tests without which a failure could go unnoticed.
+"""
 
 from __future__ import annotations
 
@@ -93,6 +96,7 @@ def run(server: embedded.Server, tmp_path: Path) -> Runner:
     return Runner(server.dsn(), tmp_path)
 
 
+@pytest.mark.proof
 def test_a_good_file_passes(run: Runner) -> None:
     done = run(good=GOOD)
     assert done.code == 0, done.output
@@ -115,10 +119,12 @@ def test_every_defect_fails_its_file(run: Runner) -> None:
 
 
 @pytest.mark.parametrize("name", ["failed", "no_assertion"])
+@pytest.mark.proof
 def test_one_defect_is_enough_for_exit_code_1(run: Runner, name: str) -> None:
     assert run(defect=DEFECTS[name][0], good=GOOD).code == 1
 
 
+@pytest.mark.proof
 def test_a_failure_shows_its_diagnostics(run: Runner) -> None:
     done = run(fails="select plan(1); select is('ä ✓'::text, 'b', 'größer ≠ kleiner');")
     assert "not ok 1 - größer ≠ kleiner" in done.output
@@ -128,6 +134,7 @@ def test_a_failure_shows_its_diagnostics(run: Runner) -> None:
     assert "have: ä ✓" in (case.findtext("failure") or "")
 
 
+@pytest.mark.proof
 def test_todo_and_skip_are_no_failures(run: Runner) -> None:
     done = run(
         todo="select plan(2); select * from todo('later', 1); select fail(); select pass();",
@@ -144,6 +151,7 @@ def test_todo_and_skip_are_no_failures(run: Runner) -> None:
     assert reasons == ["todo: later", "skipped: no such server", "not here"]
 
 
+@pytest.mark.proof
 def test_meta_commands_variables_and_commits_work(run: Runner) -> None:
     done = run(
         meta="\\set n 2\nselect plan(:n); select is(:n, 2);\n"
@@ -153,18 +161,21 @@ def test_meta_commands_variables_and_commits_work(run: Runner) -> None:
     assert done.code == 0, done.output
 
 
+@pytest.mark.proof
 def test_files_do_not_see_each_other(run: Runner) -> None:
     sql = "select plan(1); create table public.mark (); select pass();"
     done = run("-j", "2", a=sql, b=sql, c=sql)
     assert done.code == 0, done.output
 
 
+@pytest.mark.proof
 def test_a_file_that_hangs_is_stopped(run: Runner) -> None:
     done = run("--timeout", "1", hangs="select plan(1); select pass(); select pg_sleep(60);")
     assert done.code == 1
     assert "still running after 1 s" in done.output
 
 
+@pytest.mark.proof
 def test_the_pattern_chooses_files(run: Runner) -> None:
     done = run("-k", "go+d", "--verbose", good=GOOD, bad="select 1/0;")
     assert done.code == 0, done.output
@@ -175,6 +186,7 @@ def test_an_empty_run_is_not_a_success(run: Runner) -> None:
     assert run("-k", "nosuchfile", good=GOOD).code == 2
 
 
+@pytest.mark.proof
 def test_a_run_of_only_skips_is_not_a_success(run: Runner) -> None:
     assert run(skip="select plan(1); select skip('because', 1);").code == 2
 
@@ -184,6 +196,7 @@ def test_no_skips_makes_a_skip_a_failure(run: Runner) -> None:
 
 
 @pytest.mark.parametrize(("options", "cases"), [([], "1000 and 1000"), (["--sample"], "1 and 300")])
+@pytest.mark.proof
 def test_a_matrix_is_sampled_only_on_request(run: Runner, options: list[str], cases: str) -> None:
     matrix = f"""\\i '{RUNNER.parent}/lib/sampling.sql'
         select plan(1);
@@ -215,6 +228,7 @@ def test_a_public_function_that_no_file_calls_is_named(run: Runner) -> None:
     assert list(done.build.glob("junit/pgtap-*-fast.xml"))
 
 
+@pytest.mark.proof
 def test_no_database_is_left(run: Runner, server: embedded.Server) -> None:
     run(good=GOOD, bad="select 1/0;")
     psql = [str(server.bindir / "psql"), "-XAtc", "select datname from pg_database", server.dsn()]
