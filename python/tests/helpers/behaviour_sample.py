@@ -11,8 +11,9 @@ from sampling import seeded
 from unchanged import Change, is_test
 
 # Estimated times, in fast tests, of which five take about a second. A long test is one that needs
-# a time limit of its own, or Spark.
-BUDGET, SLOW, LONG = 350, 5, 30
+# a time limit of its own. A test of Spark may have to start a JVM.
+BUDGET, SLOW, LONG, SPARK = 350, 5, 30, 150
+COSTS = {"slow": SLOW, "timeout": LONG, "spark": SPARK}
 CASES_OF_AN_EDITED_TEST = 10
 
 
@@ -60,7 +61,7 @@ def draw(changed: dict[str, Change], tree: Path, budget: int = BUDGET) -> dict[s
         tests = [test for test in changed if changed[test] is change]
         for test in sorted(tests, key=lambda test: seeded(test).random()):
             marks = marks_of(test, tree)
-            cost = LONG if marks & {"spark", "timeout"} else SLOW if "slow" in marks else 1
+            cost = max((COSTS.get(mark, 1) for mark in marks), default=1)
             if cost <= budget - reserved and not marks & left_to_proof:
                 budget -= cost
                 most = CASES_OF_AN_EDITED_TEST if change is Change.TEST else 1
