@@ -1,5 +1,7 @@
 """A limit's capacity is left to an idle worker, beside transactions that are still open."""
 
+import json
+
 import pytest
 from internals import idle_workers
 
@@ -41,16 +43,17 @@ def running(request, db, clock):
     return jobs
 
 
-def finish_and_claim(session, jobs):
+def finish_and_claim(session, jobs, queue=None):
     [(job_id, token)] = jobs.items()
     return dict(
         session.rows(
             """
             select id, lease_token from pgbaton.report_and_claim(
-                '[]', 'import', '[{"job_type": "import"}]',
+                '[]', 'import', %s,
                 completed_ids => array[%s::bigint], completed_tokens => array[%s::bigint]
             ) where kind = 'claimed'
             """,
+            json.dumps([{"queue": queue, "job_type": "import"}]),
             job_id,
             token,
         )
@@ -98,6 +101,39 @@ def test_no_slot_idles_for_a_job_that_an_open_transaction_has_locked(
     register(db)
     assert len(claim(db, "import")) == 1
     operator.rollback()
+    sound()
+
+
+@pytest.mark.parametrize(
+    ("level", "queue"),
+    [
+        ("read committed", "q"),
+        ("read committed", "other"),
+        ("repeatable read", "q"),
+        ("serializable", "q"),
+    ],
+)
+def test_a_freed_slot_is_announced_by_a_worker_whose_own_jobs_are_locked(
+    db, open_session, running, level, queue, sound
+):
+    db.rows("select pgbaton.create_queue('other')")
+    db.rows("select pgbaton.set_queue_limits('other', max_running => 1)")
+    db.rows("select pgbaton.enqueue_job('other', job_type => 'import')")
+    importer, mailer, holder = open_session(), open_session(), open_session()
+    channel, _ = register(mailer)
+    mailer.conn.execute(f"listen {channel}")
+    holder.begin()
+    holder.rows(
+        "select pgbaton.cancel_jobs(job_ids => array_agg(id)) from pgbaton.jobs"
+        " where job_type = 'import' and state = 'pending'"
+    )
+    importer.begin(level)
+    assert finish_and_claim(importer, running, queue) == {}
+    importer.commit()
+    mailer.rows("select 1")
+    assert list(mailer.conn.notifies(timeout=0))
+    assert len(claim(mailer, "mail")) == 1
+    holder.rollback()
     sound()
 
 
