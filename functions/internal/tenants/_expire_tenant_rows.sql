@@ -37,7 +37,20 @@ begin
     end if;
     delete from pgbaton.audit as a
     where a.id = any (array(
-        select e.id from pgbaton.queue as q
+        -- Skips through the index of the entries, because those of dropped queues must expire too.
+        with recursive names (name) as (
+            select ''
+            union all
+            select n.queue from names as p
+            cross join lateral (
+                select o.queue from pgbaton.audit as o
+                where o.queue > p.name
+                    and (o.job_id is not null and o.action in ('pause_tenant', 'pause_queue')) is true
+                order by o.queue, o.id
+                limit 1
+            ) as n
+        )
+        select e.id from names as q
         cross join lateral (
             select o.id, o.at, row_number() over (order by o.id desc) as place from pgbaton.audit as o
             where o.queue = q.name and (o.job_id is not null and o.action in ('pause_tenant', 'pause_queue')) is true
