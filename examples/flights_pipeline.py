@@ -145,7 +145,7 @@ def daily_delays(legs: DataFrame) -> DataFrame:
 
 
 def write_report(report: DataFrame, folder: Path) -> None:
-    """The days as Parquet in folder/daily_delays, and as a plot in folder/daily_delays.png."""
+    """A cached report as Parquet in folder/daily_delays, and as a plot in daily_delays.png."""
     import matplotlib as mpl
 
     mpl.use("Agg")
@@ -153,9 +153,7 @@ def write_report(report: DataFrame, folder: Path) -> None:
 
     folder.mkdir(parents=True, exist_ok=True)
     days = report.collect()
-    report.sparkSession.createDataFrame(days, report.schema).coalesce(1).write.parquet(
-        str(folder / "daily_delays"), mode="overwrite"
-    )
+    report.coalesce(1).write.parquet(str(folder / "daily_delays"), mode="overwrite")
     figure, (share, minutes) = plt.subplots(2, sharex=True, figsize=(10, 6))
     dates = [day["day"] for day in days]
     share.bar(dates, [100 * day["late"] / day["flights"] for day in days], width=1)
