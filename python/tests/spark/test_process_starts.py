@@ -2,7 +2,7 @@
 
 from contextlib import closing
 from datetime import timedelta
-from itertools import product
+from itertools import count, product
 from math import inf
 from types import SimpleNamespace
 
@@ -11,13 +11,14 @@ from drivers import until
 from test_process_tasks import call, client, logged  # noqa: F401
 
 from pgbaton import JobProgress
+from pgbaton.spark._work.driver import dispatcher as dispatching
 from pgbaton.spark._work.driver.database import Database
 from pgbaton.spark._work.driver.demand import Demand
 from pgbaton.spark._work.driver.dispatcher import Dispatcher
 from pgbaton.spark._work.driver.monitor import Monitor
 from pgbaton.spark._work.driver.starts import Starts
 from pgbaton.spark._work.shared.plan import PARTITION_BLOCK, Plan, Report
-from pgbaton.spark._work.shared.shipping import TaskState
+from pgbaton.spark._work.shared.shipping import Pickled, TaskState
 from pgbaton.spark._work.shared.spec import WorkerSpec
 from pgbaton.spark._work.task import supervisor, worker_process
 
@@ -70,6 +71,59 @@ def test_no_call_gives_up_beside_a_running_task():
     failed = Report(error="503", is_wrong_setup=True)
     for starts in (Starts(), Starts(has_worked=True)):
         assert not any(starts.note_failure(failed, now, False) for now in range(0, 9000, 30))
+
+
+@pytest.mark.parametrize(
+    ("has_worked", "seconds", "slots", "latest"),
+    [
+        (False, 12, 8, 60),
+        (False, 12, 1, 150),
+        (False, 60, 2, 400),
+        (True, 60, 2, 3800),
+        (True, 60, 1, 3800),
+        (False, 3600, 8, 3620),
+        (True, 3600, 4, 7220),
+    ],
+)
+def test_a_call_gives_up_although_its_starts_fail_slowly(
+    monkeypatch, has_worked, seconds, slots, latest
+):
+    """Eight tasks are wanted. Spark launches one a second, and the others wait for a slot."""
+    now, numbers, ends = 0, count(), {}
+    monkeypatch.setattr(dispatching, "time", SimpleNamespace(monotonic=lambda: now))
+    pool = SimpleNamespace(active={}, start=lambda is_early: pool.active.update({next(numbers): 0}))
+    monitor = SimpleNamespace(note=lambda *_: None, warn=len)
+    driver = Dispatcher(None, [], pool, monitor, 8, inf, None, _starts=Starts(has_worked))
+    for now in range(latest):
+        for number in [number for number, end in ends.items() if end <= now]:
+            del ends[number], pool.active[number]
+            driver._note(Report(error="timed out", opening_seconds=seconds, seconds=seconds))
+        if driver._fatal_error:
+            break
+        driver._start_tasks(8)
+        if len(ends) < slots and (waiting := pool.active.keys() - ends):
+            ends[min(waiting)] = now + seconds + 1
+    assert "timed out" in (driver._fatal_error or "")
+    assert now >= 3600 or not has_worked
+
+
+def test_others_follow_a_task_that_outlasts_the_failed_starts():
+    starts = Starts(has_worked=True)
+    starts.note_failure(Report(error="timed out", seconds=60), 0, True)
+    assert starts.allows(1)
+    starts.note_start(1)
+    assert [starts.allows(now, is_alone=False) for now in (70, 71)] == [False, True]
+    starts.note_work()
+    starts.note_failure(Report(error="503", has_worked=True, seconds=5000), 100, False)
+    assert starts.allows(101, is_alone=False)
+
+
+def test_a_task_reports_how_long_it_tried_to_connect(tmp_path):
+    plan, dsn = Plan(None, "driver", ("q",), None, (), (), 0), Pickled.of(f"host={tmp_path}")
+    [text] = next(supervisor.run_task(plan, [dsn], 0, [None])).column("report").to_pylist()
+    report = Report.from_json(text)
+    assert report.error.startswith("a task cannot reach the database")
+    assert report.seconds > 0
 
 
 def test_a_start_that_hangs_is_named_and_counts_as_an_outage(call, client, caplog, monkeypatch):  # noqa: F811

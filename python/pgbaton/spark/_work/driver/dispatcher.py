@@ -114,7 +114,8 @@ class Dispatcher:
             self._starts.note_start(time.monotonic())
 
     def _has_room(self) -> bool:
-        return len(self.pool.active) < self.most_tasks and self._starts.allows(time.monotonic())
+        active = len(self.pool.active)
+        return active < self.most_tasks and self._starts.allows(time.monotonic(), not active)
 
     def _demand(self, database: Database) -> int | None:
         """How many tasks its jobs need, if more are of use; None if the database is drained."""

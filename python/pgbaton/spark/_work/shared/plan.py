@@ -98,6 +98,8 @@ class Report:
     """How long its last worker took to start."""
     opening_seconds: float = 0.0
     """How long its last worker tried to start, if it never did."""
+    seconds: float = 0.0
+    """How long the task ran."""
 
     @classmethod
     def from_json(cls, text: str) -> Report:

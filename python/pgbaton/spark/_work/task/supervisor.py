@@ -53,13 +53,14 @@ def run_task(
     plan = replace(plan, attempt=context.attemptNumber() if context else 0)
     for _ in batches:
         # The report of a lost attempt is lost too, so that attempt is taken to have worked.
-        report = Report(has_worked=plan.attempt > 0)
+        report, started = Report(has_worked=plan.attempt > 0), time.monotonic()
         with ExitStack() as stack:
             supervisors = [
                 stack.enter_context(closing(Supervisor(plan, dsn, number, report))) for dsn in dsns
             ]
             while busy := [supervisor for supervisor in supervisors if supervisor.step()]:
                 wait([each.process.pipe for each in busy if each.process], TICK_SECONDS)
+        report.seconds = time.monotonic() - started
         yield pa.RecordBatch.from_pydict({"report": [json.dumps(asdict(report))]})
     spare_imports()
 
