@@ -25,7 +25,7 @@ from sampling import IS_PROOF
 from session_pool import SessionPool
 from sessions import Clock, Session
 
-from pgbaton.embedded import temporary_server
+from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
 
 pytest_plugins = ["prerequisites", "pytester", "sampling", "tiers", "usage"]
@@ -76,18 +76,25 @@ def server_dsn() -> Iterator[str]:
         # effects bring them about themselves; only the long runs of `make proof` need it.
         settings = {"autovacuum": "on" if IS_PROOF else "off", **profiled.settings()}
         with temporary_server(settings=settings) as server:
-            hash_password_once(server.dsn(tcp=True))
+            make_logins_cheap(server)
             yield server.dsn(tcp=True)
     else:
         raise ValueError(f"PGBATON_TEST_DB is {kind}: use auto, dsn, docker or embedded")
 
 
-def hash_password_once(dsn: str) -> None:
-    """The default of 4,096 rounds takes most of the time of a login. PostgreSQL 15 has no other."""
-    with psycopg.connect(dsn, autocommit=True) as conn:
-        if conn.info.server_version >= 160000:
-            conn.execute("set scram_iterations = 1")
-            conn.execute(sql.SQL("alter role current_user password {}").format(conn.info.password))
+def make_logins_cheap(server: Server) -> None:
+    """Hashing the password 4,096 times takes most of a login. PostgreSQL 15 has no other way.
+
+    JDBC refuses SCRAM with fewer rounds, so clients send the password and the server hashes it.
+    """
+    if server.major < 16:
+        return
+    rules = server.data / "pg_hba.conf"
+    with psycopg.connect(server.dsn(tcp=True), autocommit=True) as conn:
+        rules.write_text(rules.read_text().replace("scram-sha-256", "password"))
+        conn.execute("select pg_reload_conf()")
+        conn.execute("set scram_iterations = 1")
+        conn.execute(sql.SQL("alter role current_user password {}").format(conn.info.password))
 
 
 @contextmanager
