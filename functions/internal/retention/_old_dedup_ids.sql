@@ -36,6 +36,7 @@ begin
                         and not exists (
                             select from pgbaton.span as s where pgbaton._covers(s.lo, s.hi, o.job_id) offset 0
                         )
+                    order by o.queue_id, o.job_id  -- _run_task resumes at the row where the last call stopped
                     for update of o skip locked
                 );
             end if;

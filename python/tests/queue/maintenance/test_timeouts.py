@@ -294,6 +294,11 @@ def test_repeated_calls_finish_a_backlog_and_reach_the_other_steps(db, clock, ca
         catch_up(db, clock)  # the early calls come to an end
 
 
+def test_a_backlog_of_dedup_ids_is_finished_whichever_index_finds_them(db, clock):
+    db.conn.execute("truncate pgbaton.dedup; analyze pgbaton.dedup")  # so that both cost the same
+    test_repeated_calls_finish_a_backlog_and_reach_the_other_steps(db, clock, "dedup ids")
+
+
 @pytest.mark.parametrize("case", ["sweep: due jobs", "sweep: expired leases", "sweep: events"])
 def test_claims_take_smaller_batches_as_their_timeout_nears(db, clock, case):
     make, remaining = BACKLOGS[case]
