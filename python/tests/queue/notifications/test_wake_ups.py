@@ -380,9 +380,21 @@ def stage(races_dsn: str) -> Iterator[list[Session]]:
         sessions = [Session(races_dsn, observer) for _ in range(4)]
         for session in sessions:
             session.rows("set lock_timeout = '20ms'")
+        # Autovacuum locks a table to cut its end off, for longer than a call may wait here.
+        alter_tables(observer, "set (vacuum_truncate = false)")
         yield sessions
         for session in sessions:
             session.close()
+        alter_tables(observer, "reset (vacuum_truncate)")
+
+
+def alter_tables(conn, action):
+    tables = conn.execute("""
+        select oid::regclass::text from pg_class
+        where relnamespace = 'pgbaton'::regnamespace and relkind = 'r'
+    """)
+    for (table,) in tables.fetchall():
+        conn.execute(f"alter table {table} {action}")
 
 
 def play(stage: list[Session], call: str, policy: str, level: str, order: str) -> None:
@@ -393,7 +405,6 @@ def play(stage: list[Session], call: str, policy: str, level: str, order: str) -
         session.rows("discard sequences")  # which empty() begins anew
         list(session.conn.notifies(timeout=0))
     empty(db.conn)
-    db.stop_autovacuum()  # which locks a table to cut its end off, longer than a call may wait here
     scene = Scene(db, policy)
     scene.create()
     WAYS[call].prepare(scene)
