@@ -14,7 +14,7 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from itertools import count, islice
 from pathlib import Path
@@ -210,6 +210,9 @@ class Controller:
             while missing := set(paths) - self.reached(conn):
                 assert time.time() < give_up, f"the run never reached {sorted(missing)}"
                 self.check_alive()
+                # A connection keeps its isolation level, and some paths need READ COMMITTED.
+                with suppress(IndexError):  # nobody has connected again since the last crash
+                    self.cut_connection()
                 time.sleep(1)
 
     def reached(self, conn: psycopg.Connection[Any]) -> set[str]:
