@@ -10,11 +10,10 @@ returns void
 language plpgsql volatile
 as $$
 declare
-    -- A transaction commits some time after it reads the clock. The guarantees allow it five seconds; _sweep finds
-    -- the rest.
-    v_bound constant timestamptz := at - interval '5 seconds';
-    v_due_bound timestamptz := v_bound;
-    v_lease_bound timestamptz := v_bound;
+    -- A transaction commits some time after it reads the clock; _sweep finds what these margins miss. The guarantees
+    -- allow an enqueue five seconds. Leases get less, because every claim reads the dead entries within their margin.
+    v_due_bound timestamptz := at - interval '5 seconds';
+    v_lease_bound timestamptz := at - interval '2 seconds';
     v_below_xid xid8;
 begin
     -- Only a transaction that writes anyway, so that an idle worker's polling costs no transaction id.
@@ -25,8 +24,8 @@ begin
     -- long before at does not guarantee that, so such a watermark is never proven.
     v_below_xid := case when began_before then xid8 '18446744073709551615' else pg_current_xact_id() end;
     -- Stop at the first row that is left, because it exceeded the batch or another transaction has locked it.
-    if has_due and due_from < v_bound - interval '1 second' then
-        v_due_bound := least(v_bound, pgbaton._first_deferred_turn(due_from, at), (
+    if has_due and due_from < v_due_bound - interval '1 second' then
+        v_due_bound := least(v_due_bound, pgbaton._first_deferred_turn(due_from, at), (
             select s.run_at from only pgbaton.span as s
             where not s.ready and s.state in ('pending', 'retry', 'unknown_retry')
                 and s.run_at >= due_from and s.run_at <= at
@@ -34,8 +33,8 @@ begin
             limit 1
         ));
     end if;
-    if has_ended and leases_from < v_bound - interval '1 second' then
-        v_lease_bound := least(v_bound, (
+    if has_ended and leases_from < v_lease_bound - interval '1 second' then
+        v_lease_bound := least(v_lease_bound, (
             select s.lease_until from pgbaton.held_span as s
             where s.state in ('active', 'cancelling') and s.lease_until >= leases_from and s.lease_until < at
             order by s.lease_until
