@@ -54,9 +54,11 @@ class Job:
     free_at: int
     """When it became due and had no job to wait for, as far as that is known yet."""
     is_delayed: bool
+    enqueued_at: int
     worker: str | None = None
     is_done: bool = False
     is_retry: bool = False
+    was_returned: bool = False
     ends_backlog: bool = False
     """It waited for a job of its own key and type."""
     passes: int = 0
@@ -108,6 +110,7 @@ class Checker:
         self._starts: dict[tuple, list[int]] = defaultdict(list)
         self._paused: set[tuple] = set()
         self._up: set[str] = set()
+        self._served_at: dict[str, int] = {}
         self._unnoticed_deaths = 0
         self._offer_ends_at = -1
 
@@ -125,7 +128,7 @@ class Checker:
         self, job, queue, job_type, priority, tenant=None, key=None, parent=None, delay=0, tags=()
     ) -> None:
         lane = Lane(queue, job_type, tenant, priority, tuple(tags))
-        new = Job(job, lane, key, self._jobs.get(parent), self.now + delay, bool(delay))
+        new = Job(job, lane, key, self._jobs.get(parent), self.now + delay, bool(delay), self.now)
         self._jobs[job] = new
         if key:
             self._keys[queue, key].append(new)
@@ -158,6 +161,7 @@ class Checker:
 
     def on_unstarted(self, job) -> None:
         returned = self._end(job)
+        returned.was_returned = True
         self._unblocked[returned.lane].insert(0, returned)
 
     def on_paused(self, queue, tenant) -> None:
@@ -191,6 +195,8 @@ class Checker:
             job.worker, job.idle_for = worker, 0
             for scope, _ in self._limits(job.lane):
                 self._starts[scope].append(self.now)
+        if taken:
+            self._served_at[worker] = self.now
         self._check_yield(claimer)
 
     def _end(self, job: int) -> Job:
@@ -241,7 +247,7 @@ class Checker:
         if not self._has_free_slot(claimer):
             return
         waiting = [job for job in self._first_jobs(notice=0) if not self._is_paused(job.lane)]
-        idle = [one for one in self._idle_listeners() if one is not claimer]
+        idle = [one for one in self._workers.values() if one is not claimer and self._waits(one)]
         wanted = [job for job in waiting if any(self._subscription(one, job) for one in idle)]
         for job in waiting:
             is_left = self._limits(job.lane) and self._is_due(job) and self._has_room(job)
@@ -326,6 +332,12 @@ class Checker:
     def _idle_listeners(self) -> list[Worker]:
         return [one for one in self._workers.values() if one.listens and self._has_free_slot(one)]
 
+    def _waits(self, worker: Worker) -> bool:
+        """A worker that polls is expected back for a moment after a claim that brought jobs."""
+        served_at = self._served_at.get(worker.name)
+        is_expected = served_at is not None and self.now <= served_at + LONGEST_OFFER
+        return self._has_free_slot(worker) and (worker.listens or is_expected)
+
     def _subscription(self, worker: Worker, job: Job) -> Subscription | None:
         return next((one for one in worker.subscriptions if one.matches(*job.lane[:2])), None)
 
@@ -344,5 +356,7 @@ class Checker:
 
     def _ends_wait(self, job: Job, subscription: Subscription, grace: int = 0) -> bool:
         has_backlog = bool(job.key) and len(self._keys[job.lane.queue, job.key]) > 1
-        is_overdue = job.free_at + subscription.max_wait + grace <= self.now
+        # The server no longer knows when a job that was given back got its key.
+        since = job.enqueued_at if job.was_returned else job.free_at
+        is_overdue = since + subscription.max_wait + grace <= self.now
         return has_backlog or job.is_retry or is_overdue

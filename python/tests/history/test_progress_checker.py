@@ -222,6 +222,29 @@ def test_a_limit_is_kept_only_for_an_idle_worker_and_once_for_a_dead_one(state, 
     assert story.broken() == broken
 
 
+@pytest.mark.parametrize(("later", "broken"), [(200, []), (400, [NEEDLESS_YIELD])])
+def test_a_limit_is_kept_for_a_polling_worker_only_just_after_it_got_a_job(later, broken):
+    story = Story(ONE_AT_A_TIME, IMPORTER, replace(MAILER, listens=False))
+    story.run(story.enqueue(queue="chores"), worker="second")
+    story.enqueue()
+    story.enqueue("import")
+    story.now = later
+    story.note("claimed", worker="first", jobs=[])
+    assert story.broken() == broken
+
+
+@pytest.mark.parametrize(("behind_key", "broken"), [(200, [EARLY]), (400, [])])
+def test_the_wait_of_a_job_that_was_given_back_counts_from_its_enqueue(behind_key, broken):
+    story = Story(PLAIN, LISTER, MAILER)
+    first, step = story.enqueue("import", key="a"), story.enqueue(key="a")
+    story.now += behind_key
+    story.run(first)
+    story.note("claimed", worker="second", jobs=[step])
+    story.note("unstarted", job=step)
+    story.run(step)
+    assert story.broken() == broken
+
+
 def test_a_replacement_does_not_restart_the_wait_for_a_list():
     story = Story(PLAIN, LISTER)
     job = story.enqueue()
