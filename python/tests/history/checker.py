@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any
 
 STUCK_SECONDS = 5.0
+LONGEST_LEASE = 3.0  # seconds, of a claim in a random run
 LONGEST_PROBE_GAP = 2.0  # seconds; the probe looks four times a second
 LIVE_AND_OPEN = ("waiting", "pending", "active", "retry", "unknown_retry", "cancelling")
 
@@ -664,11 +665,31 @@ def may_have_skipped_locks(history, begin, end, seen_at):
 def holds_a_suspect(history, call):
     """Whether the worker of a claim held or got a job that two lost leases may have isolated.
 
-    Such a worker gets no isolated job of another cohort.
+    After a call that got no answer, the worker may hold one until the lease ends.
     """
+    if any(
+        c.process == call.process and c.end is None and 0 < call.begin - c.begin < LONGEST_LEASE
+        for c in history.calls
+    ):
+        return True
     suspects = [c for c in history.claims if c.attempt > 2 and c.call.process == call.process]
     holds = (hold_of(history, claim) for claim in suspects)
     return any(c.call is call for c in suspects) or any(a < call.begin < b for a, b in holds)
+
+
+def may_have_left_isolated_job(history, call, queue):
+    """Whether a claim of the queue, or one that overlapped it, came from a holder of a suspect.
+
+    That worker gets no isolated job of another cohort. It locks the first one before it reads the
+    job's cohort, so other claims skip the job until it commits.
+    """
+    return any(
+        other.begin < call.end
+        and call.begin < (other.end or other.begin)
+        and queue in other.args["queues"]
+        and holds_a_suspect(history, other)
+        for other in history.named("claim_job_batch")
+    )
 
 
 def nothing_stuck(history: History) -> list[str]:
@@ -701,7 +722,7 @@ def nothing_stuck(history: History) -> list[str]:
             if what in broken or any(
                 end < probe.begin
                 and not may_have_skipped_locks(history, begin, end, probe.begin)
-                and not (may_be_isolated and holds_a_suspect(history, call))
+                and not (may_be_isolated and may_have_left_isolated_job(history, call, what[0]))
                 for begin, end, call in claims[place:]
             ):
                 seconds = probe.end - first

@@ -505,6 +505,41 @@ def test_a_worker_with_an_isolated_job_gets_no_other(story, attempts, holder, is
     assert ("nothing_stuck" in story.broken()) == is_stuck
 
 
+@pytest.mark.parametrize(
+    ("queue", "overlaps", "is_stuck"),
+    [("block", True, False), ("block", False, True), ("standard", True, True)],
+)
+def test_a_claim_skips_an_isolated_job_that_a_holder_of_another_has_locked(
+    story, queue, overlaps, is_stuck
+):
+    waiting = [["block", "k", 1, 2, "ready"]]
+    for _ in range(3):
+        story.claim(2, queue="standard", process="bob")
+        story.now += LEASE + 1
+    story.now -= LEASE
+    for _ in range(5):
+        story.call("probe", result=waiting)
+    story.claim()
+    ours = story.calls[-1]
+    story.call("probe", result=waiting)
+    end = ours.end if overlaps else ours.begin - 0.1
+    args = {"queues": [queue], "size": 1}
+    story.calls.append(Call("bob", "claim_job_batch", ours.begin - 0.2, end, args, []))
+    assert ("nothing_stuck" in story.broken()) == is_stuck
+
+
+@pytest.mark.parametrize(("seconds_before", "is_stuck"), [(2.5, False), (6, True)])
+def test_a_call_without_an_answer_may_leave_an_isolated_job_held(story, seconds_before, is_stuck):
+    waiting = [["block", "k", 1, 2, "ready"]]
+    while story.now < 10:
+        story.call("probe", result=waiting)
+    story.claim()
+    begin = story.calls[-1].begin - seconds_before
+    story.call("probe", result=waiting)
+    story.calls.append(Call("ann", "complete_jobs", begin, None, {"jobs": [2], "token": 9}))
+    assert ("nothing_stuck" in story.broken()) == is_stuck
+
+
 @pytest.mark.parametrize(("rounds", "expected"), [(1, set()), (3, {"nothing_stuck"})])
 def test_a_job_that_was_given_back_waits_anew(story, rounds, expected):
     waiting = [["block", "k", 1, 0, "ready"]]
