@@ -3,9 +3,10 @@
 -- is_queue_limit: the queue's own limits are among those, so that its other tenants come after that job too.
 -- place: that job's, from _next_in_line. job_types, types_by_queue and tags: the filter of the claim. waiting: the idle
 -- workers with other filters. Under a tenant's limit, the lane that has waited longest for a start comes first.
+-- yielded: the lanes that the claim already leaves alone.
 create or replace function pgbaton._lanes_to_yield(
     lane pgbaton.lane, place bigint, job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
-    waiting pgbaton.sleeper[], out lane_ids integer[], out is_queue_limit boolean
+    waiting pgbaton.sleeper[], yielded integer[], out lane_ids integer[], out is_queue_limit boolean
 )
 language plpgsql volatile
 as $$
@@ -45,10 +46,18 @@ begin
     end if;
     if is_queue_limit then
         v_own := pgbaton._lane_starts(array[lane.queue_id], null, job_types, tags, null, types_by_queue);
+        yielded := yielded || lane_ids;
+        -- The turn of a lane that the claim leaves alone does not put its ring ahead, since a later one is served.
         select lane_ids || array_agg(l.id) into lane_ids
         from unnest(v_own.lane_ids, v_own.priorities) as l (id, priority)
-        cross join lateral pgbaton._next_in_line(l.id, _lanes_to_yield.tags, 1, v_event_floor, v_now) as n
-        where l.priority < lane.priority or l.priority = lane.priority and n.place > _lanes_to_yield.place;
+        cross join lateral (
+            select bool_and(n.place > _lanes_to_yield.place or (n.lane_id = any (yielded)) is true) as is_behind
+            from pgbaton._next_in_line(
+                l.id, _lanes_to_yield.tags, case when yielded is null then 1 else 8 end, v_event_floor, v_now
+            ) as n
+            having count(*) > 0
+        ) as r
+        where l.priority < lane.priority or l.priority = lane.priority and r.is_behind;
     end if;
 end;
 $$;

@@ -64,7 +64,7 @@ begin
         v_lane := v_first.lane;
         continue when v_offered && array[v_lane.queue_id::text, v_lane.queue_id || ' ' || v_lane.tenant];
         v_behind := pgbaton._lanes_to_yield(
-            v_lane, v_first.place, job_types, types_by_queue, tags, batch_size, v_waiting
+            v_lane, v_first.place, job_types, types_by_queue, tags, batch_size, v_waiting, yielded
         );
         if (case when v_behind.lane_ids is not null then pgbaton._offer_lane(v_lane, v_waiting) end) then
             yielded := yielded || v_behind.lane_ids;
