@@ -143,6 +143,24 @@ def test_a_call_finds_its_job_after_its_span_was_split(
     sound()
 
 
+def test_taking_over_500_spans_from_a_worker_finds_one_that_was_split(db, open_session, sound):
+    db.rows("select pgbaton.create_queue('many')")
+    db.rows("select pgbaton.enqueue_job('many', singleton_key => 'k') from generate_series(1, 520)")
+    middle = db.enqueue_batch("many", 3)[1]
+    claim = (
+        "select id, lease_token from pgbaton.claim_job_batch('lost', '{many}', batch_size => 523)"
+    )
+    tokens = dict(db.rows(claim))
+    assert db.one("select count(*) from pgbaton.span where worker_id = 'lost'") > 500
+    worker, operator = open_session(), open_session()
+    worker.begin()
+    worker.complete({middle: tokens[middle]})
+    taking = operator.start("select pgbaton.mark_worker_unresponsive('lost')").until_blocked(worker)
+    worker.commit()
+    assert taking.one() == 522
+    sound()
+
+
 @pytest.mark.parametrize("change", LOSSES)
 @pytest.mark.parametrize("call", WORKER_CALLS)
 def test_a_call_whose_job_was_lost_meanwhile_changes_nothing(

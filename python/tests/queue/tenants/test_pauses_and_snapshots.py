@@ -139,3 +139,19 @@ def test_a_database_restored_from_an_older_server_works_alike(db, worker, job):
     with pytest.raises(SerializationFailure):
         worker.rows(CLAIM)
     worker.rollback()
+
+
+def test_a_snapshot_too_old_to_rule_out_a_pause_is_refused(db, worker, job):
+    take_snapshot(worker, "repeatable read")
+    db.rows("""
+        do $$ begin
+            for n in 1..10001 loop perform pg_current_xact_id(); rollback; end loop;
+        end $$
+    """)
+    db.rows("select pgbaton.pause_tenant('other', 'b', '1 h')")
+    with pytest.raises(SerializationFailure, match="may have been paused"):
+        worker.rows(CLAIM)
+    worker.rollback()
+    take_snapshot(worker, "repeatable read")
+    assert worker.rows(CLAIM) == [(job,)]
+    worker.commit()
