@@ -103,6 +103,11 @@ begin
         from (select distinct u.sentence from unnest(v_sentences) as u (sentence)) as s
         where strpos(v_answer, s.sentence) = 0 and s.sentence !~ '^Job [0-9]+ has been claimable'
     ));
+    if cardinality(v_sentences) > 1 then  -- a sentence about the workers can only follow those about limits
+        v_answer := concat(v_answer, ' Other workers use the starts that the limit allows, because ' || substring(
+            v_sentences[cardinality(v_sentences)] from '^Job [0-9]+ has been claimable since [^,]+, but (.*)'
+        ));
+    end if;
     if v_holds && '{queue rate,queue concurrency,busy workers}' then
         v_answer := concat_ws(' ', v_answer, pgbaton._why_outranked(v_job, v_queue));
     end if;

@@ -1,6 +1,6 @@
 -- All that holds a live job: its own state, the rate of its key, and the pauses and limits of its queue and tenant. Of
 -- those, a job that is not due gets the ones that last at least as long as its delay. If nothing else holds it, the one
--- row concerns the workers.
+-- row concerns the workers. Under limits alone, such a row follows if the job's workers would miss the next start.
 -- since: when the hold began or, if that is not stored, when the job began to wait. until: when it ends, if known.
 create or replace function pgbaton._job_holds(job_id bigint, span pgbaton.span, at timestamptz)
 returns table (hold text, since timestamptz, until timestamptz)
@@ -14,6 +14,8 @@ declare
     v_key_opens_at timestamptz;
     v_lane pgbaton.lane;
     v_is_held boolean := v_status <> 'ready';
+    v_tenant text;
+    v_limited_tenant text;  -- whose limit holds it; empty for the queue's alone
 begin
     if v_status = 'running' then
         since := pgbaton._silent_since(span.worker_id, span.queue_id, span.claimed_at, at);
@@ -49,12 +51,24 @@ begin
     end if;
 
     select l.* into v_lane from pgbaton.lane as l where l.id = span.lane_id;
-    return query
-    select a.hold, coalesce(a.since, v_waits_since), a.until
-    from unnest(array['', nullif(v_lane.tenant, '')]) as n (tenant)
-    cross join lateral pgbaton._allowances(span.queue_id, n.tenant, at) as a
-    where n.tenant is not null and a.free = 0 and (v_status = 'ready' or a.until >= v_due_at);
-    if not found and not v_is_held then
+    for v_tenant, hold, since, until in
+        select n.tenant, a.hold, coalesce(a.since, v_waits_since), a.until
+        from unnest(array['', nullif(v_lane.tenant, '')]) as n (tenant)
+        cross join lateral pgbaton._allowances(span.queue_id, n.tenant, at) as a
+        where n.tenant is not null and a.free = 0 and (v_status = 'ready' or a.until >= v_due_at)
+    loop
+        v_is_held := v_is_held or hold in ('queue pause', 'tenant pause');
+        v_limited_tenant := v_tenant;
+        return next;
+    end loop;
+    if v_is_held then
+        return;
+    elsif v_limited_tenant is not null then
+        return query
+        select w.hold, v_waits_since, null::timestamptz
+        from pgbaton._worker_hold_at_limit(v_lane, v_limited_tenant, at) as w (hold)
+        where w.hold is not null;
+    else
         until := (
             select l.until from pgbaton.queue as q cross join pgbaton._listed_lanes(q, array[v_lane.id], at) as l
             where q.id = span.queue_id
