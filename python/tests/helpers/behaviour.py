@@ -28,7 +28,7 @@ TESTS = ROOT / "python" / "tests"
 EXCEPTIONS = TESTS / "behaviour_exceptions.txt"
 PRODUCT = ("functions", "migrations", "sql", "python/pgbaton", "python/pytest_pgbaton.py")
 # Current files that replace the baseline's. The helpers know internal tables, functions or
-# modules, which must match the current code.
+# modules, or the releases, which must match the current code.
 HELPERS = (
     "pgtap/lib/fixtures.sql",
     "pgtap/lib/internals.sql",
@@ -40,6 +40,7 @@ HELPERS = (
     "python/tests/helpers/sessions.py",
     "python/tests/helpers/workers.py",
     "python/tests/queue/conftest.py",
+    "python/tests/upgrade/previous_program.py",
     "python/tests/worker/conftest.py",
     "python/tests/worker/fast_worker.py",
 )
@@ -86,8 +87,9 @@ def make_tree(tree: Path, code: Path) -> None:
     subprocess.run(["tar", "-x", "-C", tree], input=archive.stdout, check=True)
     copy(code, tree, PRODUCT)
     copy(ROOT, tree, HELPERS + HARNESS)
-    # The current helpers may use files that the baseline does not have.
-    for helper in [*ROOT.glob("pgtap/lib/*.sql"), *TESTS.glob("helpers/*.py")]:
+    # The current helpers and the list of releases may name files that the baseline does not have.
+    archives = TESTS.glob("upgrade/releases/*.tar.xz")
+    for helper in [*ROOT.glob("pgtap/lib/*.sql"), *TESTS.glob("helpers/*.py"), *archives]:
         if not (target := tree / helper.relative_to(ROOT)).exists():
             shutil.copy2(helper, target)
     follow_moves(tree)
