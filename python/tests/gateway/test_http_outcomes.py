@@ -90,6 +90,16 @@ class Asking:
             )
         return int(number)
 
+    def is_blocked_on(self, backends: list[int]) -> bool:
+        """The gateway is shared with other tests, so its other calls may be blocked first."""
+        with psycopg.connect(self.dsn, autocommit=True) as conn:
+            found = conn.execute(
+                "select from pg_stat_activity where pid = any (%s)"
+                " and query ~ 'list_jobs|wait_for_outcomes' and pg_blocking_pids(pid) <> '{}'",
+                [backends],
+            )
+            return found.rowcount > 0
+
     def answered(self) -> httpx.Response:
         self.thread.join(30)
         [answer] = self.answers
@@ -147,8 +157,7 @@ def test_a_lost_database_connection_ends_the_wait(
         asking = Asking(gateway, gateway_dsn, path).seen()
         with conn.transaction():
             lock_job_states(conn)
-            blocked = "select from unnest(%s) as c (pid) where pg_blocking_pids(pid) <> '{}'"
-            until(lambda: conn.execute(blocked, [connections]).rowcount)
+            until(lambda: asking.is_blocked_on(connections))
             conn.execute(
                 "select pg_terminate_backend(pid, 60000) from unnest(%s) as c (pid)", [connections]
             )
