@@ -703,6 +703,14 @@ def nothing_stuck(history: History) -> list[str]:
         if history.is_certain(call) and len(call.result) < call.args["size"]:
             for queue in call.args["queues"]:
                 hungry[queue].append((call.begin, call.end or inf, call))
+    excuses: dict[tuple[int, str], bool] = {}
+
+    def left_isolated_job(call: Call, queue: str) -> bool:
+        """Cached, since each probe asks again for each waiting job, and it reads all calls."""
+        if (id(call), queue) not in excuses:
+            excuses[id(call), queue] = may_have_left_isolated_job(history, call, queue)
+        return excuses[id(call), queue]
+
     since: dict[tuple[Any, ...], float] = {}
     broken: dict[tuple[Any, ...], str] = {}
     previous = inf
@@ -721,8 +729,8 @@ def nothing_stuck(history: History) -> list[str]:
             may_be_isolated = what[4] == "ready" and what[3] >= 2
             if what in broken or any(
                 end < probe.begin
+                and not (may_be_isolated and left_isolated_job(call, what[0]))
                 and not may_have_skipped_locks(history, begin, end, probe.begin)
-                and not (may_be_isolated and may_have_left_isolated_job(history, call, what[0]))
                 for begin, end, call in claims[place:]
             ):
                 seconds = probe.end - first
