@@ -692,8 +692,16 @@ def may_have_left_isolated_job(history, call, queue):
     )
 
 
+def asks_for(call, waiting):
+    """Whether the job types and tags of a claim match a row of the probe."""
+    if "job_types" not in call.args:
+        return True
+    job_type, tags = waiting[5:]
+    return job_type in call.args["job_types"] and set(call.args["tags"]) <= set(tags.split())
+
+
 def nothing_stuck(history: History) -> list[str]:
-    """No job waits longer than 5 s while claims of its queue come back short of what they asked.
+    """No job waits longer than 5 s while claims that match it come back short of what they asked.
 
     A longer gap between two probes counts as LONGEST_PROBE_GAP: the machine stalled, the server was
     down, or a failover lost the calls, so workers had no chance to take the job.
@@ -729,6 +737,7 @@ def nothing_stuck(history: History) -> list[str]:
             may_be_isolated = what[4] == "ready" and what[3] >= 2
             if what in broken or any(
                 end < probe.begin
+                and asks_for(call, what)
                 and not (may_be_isolated and left_isolated_job(call, what[0]))
                 and not may_have_skipped_locks(history, begin, end, probe.begin)
                 for begin, end, call in claims[place:]

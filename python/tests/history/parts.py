@@ -227,6 +227,7 @@ class Worker:
         if has_tenants(self.caller) and self.dice.random() < 0.4:
             job_types = self.dice.sample(JOB_TYPES, 2)
             tags = self.dice.sample(LABELS, self.dice.randint(0, 1))
+            args |= {"job_types": job_types, "tags": tags}
         return self.caller.call(
             "claim_job_batch",
             "select id, queue, singleton_key, attempt, lease_token,"
@@ -598,8 +599,10 @@ PROBE = """
             when l.state = 'waiting' then 'nobody holds the key'
             when l.run_at is null then 'set aside'
             else 'due'
-        end
+        end,
+        n.job_type, array_to_string(n.tags, ' ')
     from line as l
+    inner join pgbaton.lane as n on n.id = l.lane_id
     where (
         (l.ready and not l.is_limited)
         or (l.state in ('active', 'cancelling') and l.lease_until < clock_timestamp())

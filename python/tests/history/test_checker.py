@@ -479,6 +479,25 @@ def test_a_short_claim_beside_another_claim(story, end, error, expected):
     assert story.broken() == expected
 
 
+@pytest.mark.parametrize(
+    ("job_types", "tags", "is_stuck"),
+    [
+        (["", "x"], [], True),
+        (["x", "y"], ["red"], True),
+        (["", "y"], [], False),
+        (["x", "y"], ["blue"], False),
+    ],
+)
+def test_a_short_claim_counts_only_for_the_jobs_that_it_matches(story, job_types, tags, is_stuck):
+    waiting = [["block", "k", 1, 0, "ready", "x", "red tenant:a"]]
+    while story.now < 10:
+        story.call("probe", result=waiting)
+    story.claim()
+    story.calls[-1].args.update(job_types=job_types, tags=tags)
+    story.call("probe", result=waiting)
+    assert ("nothing_stuck" in story.broken()) == is_stuck
+
+
 @pytest.mark.parametrize(("ahead", "expected"), [(0, {"nothing_stuck"}), (2, set())])
 def test_a_short_claim_beside_one_that_asks_ahead(story, ahead, expected):
     waiting = [["block", "k", 1, 0, "ready"]]
