@@ -1,6 +1,6 @@
 -- The steps of a claim that must precede the first write of its transaction, for calls that store outcomes first. Both
 -- depend on the transaction having no id: above READ COMMITTED, _process_events can only then tell that its snapshot is
--- current, and a horizon can only then be recorded.
+-- current, and a horizon is cheaper to record.
 create or replace function pgbaton._prepare_claim(at timestamptz, has_outcomes boolean)
 returns void
 language plpgsql volatile

@@ -11,6 +11,9 @@ declare
     v_from bigint;
 begin
     select w.* into v_horizon from pgbaton._usable_horizon('release_horizon', v_xmin, at) as w;
+    if not found then
+        return;
+    end if;
     v_from := least(
         v_horizon.value + 1,
         (select r.id from pgbaton.baton_release as r where r.id >= released_from order by r.id limit 1),

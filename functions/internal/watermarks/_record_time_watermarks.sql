@@ -14,15 +14,11 @@ declare
     -- allow an enqueue five seconds. Leases get less, because every claim reads the dead entries within their margin.
     v_due_bound timestamptz := at - interval '5 seconds';
     v_lease_bound timestamptz := at - interval '2 seconds';
-    v_below_xid xid8;
 begin
     -- Only a transaction that writes anyway, so that an idle worker's polling costs no transaction id.
     if pg_current_xact_id_if_assigned() is null then
         return;
     end if;
-    -- A sweep assumes that a transaction which stores a time below the watermark has an id below below_xid. An id from
-    -- long before at does not guarantee that, so such a watermark is never proven.
-    v_below_xid := case when began_before then xid8 '18446744073709551615' else pg_current_xact_id() end;
     -- Stop at the first row that is left, because it exceeded the batch or another transaction has locked it.
     if has_due and due_from < v_due_bound - interval '1 second' then
         v_due_bound := least(v_due_bound, pgbaton._first_deferred_turn(due_from, at), (
@@ -41,13 +37,21 @@ begin
             limit 1
         ));
     end if;
+    -- A sweep assumes that a transaction which stores a time below the watermark has an id below below_xid. An id from
+    -- before at does not guarantee that.
     if due_from < v_due_bound - interval '1 second' then
         insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
-        values ('due', 0, pgbaton._micros(v_due_bound), v_below_xid, at);
+        values (
+            'due', 0, pgbaton._micros(v_due_bound),
+            case when began_before then pgbaton._new_xid() else pg_current_xact_id() end, at
+        );
     end if;
     if leases_from < v_lease_bound - interval '1 second' then
         insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
-        values ('lease', 0, pgbaton._micros(v_lease_bound), v_below_xid, at);
+        values (
+            'lease', 0, pgbaton._micros(v_lease_bound),
+            case when began_before then pgbaton._new_xid() else pg_current_xact_id() end, at
+        );
     end if;
 end;
 $$;

@@ -1,6 +1,6 @@
 -- Records the horizons and time watermarks of _claim_maintenance for a call that writes before it claims. Call it while
--- the transaction has no id: they need an id that is assigned after the sequences and the clock were read. Without it,
--- a worker that always reports and claims together would never advance them.
+-- the transaction has no id: they need an id that is assigned after the sequences and the clock were read, and later
+-- that would take a subtransaction (_new_xid).
 create or replace function pgbaton._record_watermarks_early(at timestamptz)
 returns void
 language plpgsql volatile

@@ -98,6 +98,18 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
     ),
     "claims of a hundred": (STANDARD, [batch(100), claim(100), COMPLETE_ALL], 100),
     "one by one": (STANDARD, [PLAIN, claim(), COMPLETE], 1),
+    "one by one, under REPEATABLE READ": (STANDARD, [PLAIN, claim(), COMPLETE], 1),
+    "many keys, under REPEATABLE READ": (FIFO, [batch(10, KEYS), claim(10), COMPLETE_ALL], 10),
+    "completed and claimed in one call, under SERIALIZABLE": (
+        FIFO,
+        [batch(10, KEYS), complete_and_claim(10)],
+        10,
+    ),
+    "claimed after another write": (
+        STANDARD,
+        [PLAIN, f"perform pg_current_xact_id(); {claim()}", COMPLETE],
+        1,
+    ),
     "one by one, a backlog": (
         f"{STANDARD}; {batch(300)}",
         [PLAIN, claim(), COMPLETE],
@@ -460,6 +472,8 @@ QUICK = (
     "a tenant with limits",
     "a tenant of many types, one of them without a worker",
     "claims of one from bulk spans",
+    "one by one, under REPEATABLE READ",
+    "claimed after another write",
     "completed and claimed in one call",
     "batons by release rows, analyzed when nearly empty",
     "releases",
@@ -576,6 +590,8 @@ def test_each_call_reads_as_much_as_at_the_beginning(dsn: str, way: str, jobs: i
         old.execute("set transaction isolation level repeatable read")
         old.execute("select count(*) from pgbaton.span")
         conn.execute(f"do $do$ begin {once}; end $do$".encode())
+        if level := way.partition(", under ")[2]:
+            conn.execute("select set_config('default_transaction_isolation', %s, false)", [level])
 
         def run(first: int, last: int, counting: bool = False) -> None:
             conn.execute(cycles(calls, first, last, counting).encode())

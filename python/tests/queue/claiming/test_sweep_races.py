@@ -182,3 +182,52 @@ def test_an_event_watermark_that_builds_on_one_that_no_sweep_saw(
     sweep(db, clock)
     assert claim(db, "keyed") == [job]
     sound()
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_an_open_event_is_not_passed_before_the_first_horizon_is_usable(
+    db, open_session, clock, sound, level
+):
+    parents = [db.enqueue("plain"), db.enqueue("plain")]
+    children = [db.enqueue("plain", after=[parent]) for parent in parents]
+    claims = [db.claim("plain", 1), db.claim("plain", 1)]
+    assert db.rows("select from pgbaton.baton_release") == []
+    db.rows("delete from pgbaton.watermark where kind = 'release_horizon'")  # as in a new database
+    use_event_ids(db)
+    slow, other = open_session(), open_session()
+    slow.begin()
+    assert slow.complete(claims[0]) == ["ok"]
+    event = slow.one("select id from pgbaton.baton_release")
+    assert db.complete(claims[1]) == ["ok"]
+    # The later event is locked, so it is the first row that the claims see and leave.
+    other.begin()
+    assert other.one("select id from pgbaton.baton_release for update") > event
+    for _ in range(3):
+        clock.advance("0.2 seconds")
+        assert claim(db, "idle", level) == []
+    assert watermark(db, "release_horizon") > event >= watermark(db, "released")
+    slow.commit()
+    other.rollback()
+    assert sorted(claim(db, "plain", level)) == children
+    sound()
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_watermarks_advance_although_every_claim_has_events(db, clock, sound, level):
+    db.rows("select pgbaton.create_fifo_queue('fifo')")
+    for n in range(400):
+        job = db.enqueue("fifo", f"key {n}")
+        db.rows(
+            "select pgbaton._add_key_events(array[q.id], array[%s]) from pgbaton.queue as q"
+            " where q.name = 'fifo'",
+            f"key {n}",
+        )
+        clock.advance("0.2 seconds")
+        db.begin(level)
+        claimed = db.claim("fifo")
+        assert list(claimed) == [job]
+        assert db.complete(claimed) == ["ok"]
+        db.commit()
+    assert watermark(db, "released") > 300
+    assert watermark(db, "lane") > 64 * 100
+    sound()

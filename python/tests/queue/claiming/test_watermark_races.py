@@ -240,6 +240,30 @@ def test_a_watermark_from_an_older_transaction_hides_no_job(
     sound()
 
 
+@pytest.mark.parametrize("isolation", ["read committed", "repeatable read"])
+def test_a_horizon_from_an_older_transaction_waits_for_a_younger_enqueue(
+    db, open_session, clock, sound, isolation
+):
+    producer, claimer = open_session(), open_session()
+    db.rows("select pgbaton.create_queue('other')")
+    claimer.begin(isolation)
+    claimer.one("select pg_current_xact_id()::text")
+    producer.begin()
+    job = producer.enqueue("q")
+    place = position(producer, job)
+    db.rows("select count(pgbaton.enqueue_job('q')) from generate_series(1, 600)")
+    clock.advance("1 second")
+    assert claimer.claim("other") == {}
+    claimer.commit()
+    assert db.one("select max(value) from pgbaton.watermark where kind = 'horizon'") > place
+    for _ in range(6):
+        assert set(db.complete(db.claim("q", 100))) == {"ok"}
+    assert watermark(db) <= place
+    producer.commit()
+    assert list(db.claim("q")) == [job]
+    sound()
+
+
 def test_a_clock_set_back_hides_no_due_job(db: Session, clock: Clock, sound: Sound) -> None:
     db.rows("select pgbaton.create_queue('other')")
     clock.advance("1 day")
