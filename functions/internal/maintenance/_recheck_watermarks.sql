@@ -23,14 +23,11 @@ begin
         select w.value as up_to, w.below_xid from pgbaton._newest_watermark('lane', l.id) as w
     ) as d
     cross join lateral (
-        select s.position from pgbaton.claimable_span as s
-        where s.lane_id = l.id and s.position < d.up_to and s.position >= coalesce((
-            select w.value from pgbaton._newest_proven_watermark('lane', l.id, proven) as w
-        ), 0)
-        order by s.lane_id, s.position
-        limit 1
-    ) as f
-    where d.below_xid >= _recheck_watermarks.proven and not exists (
+        select coalesce((select w.value from pgbaton._newest_proven_watermark('lane', l.id, proven) as w), 0)
+        offset 0
+    ) as p (start)
+    cross join lateral pgbaton._first_claimable(l.id, p.start, d.up_to) as f (position)
+    where d.below_xid >= _recheck_watermarks.proven and f.position is not null and not exists (
         select from pgbaton.rewind as r
         where r.lane_id = l.id and r.id >= v_event_watermark and r.position <= f.position
     );

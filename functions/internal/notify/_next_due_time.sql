@@ -15,12 +15,8 @@ begin
                 order by s.run_at
                 limit 1
             ), (
-                select s.lease_until from pgbaton.held_span as s
-                where s.state in ('active', 'cancelling')
-                    and s.lease_until >= w.leases_from and s.lease_until < _next_due_time.until
-                    and s.queue_id = any (queue_ids)
-                order by s.lease_until
-                limit 1
+                select e.lease_until
+                from pgbaton._first_expiry(w.leases_from, _next_due_time.until, false, queue_ids) as e
             ) + interval '1 microsecond'
         )
         from pgbaton._scan_bounds() as w

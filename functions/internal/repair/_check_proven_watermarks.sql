@@ -31,13 +31,8 @@ begin
         union all
         select from pgbaton.lane as l
         cross join lateral pgbaton._newest_proven_watermark('lane', l.id, v_proven) as w
-        cross join lateral (
-            select s.position from pgbaton.claimable_span as s
-            where s.lane_id = l.id and s.position < w.value
-            order by s.lane_id, s.position
-            limit 1
-        ) as f
-        where pgbaton._is_common_lane(l.id) and l.has_watermark and not exists (
+        cross join lateral pgbaton._first_claimable(l.id, 0, w.value) as f (position)
+        where pgbaton._is_common_lane(l.id) and l.has_watermark and f.position is not null and not exists (
             select from pgbaton.rewind as r where r.lane_id = l.id and r.position <= f.position offset 0
         )
     ) as hidden;

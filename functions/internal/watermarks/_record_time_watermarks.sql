@@ -31,10 +31,7 @@ begin
     end if;
     if has_ended and leases_from < v_lease_bound - interval '1 second' then
         v_lease_bound := least(v_lease_bound, (
-            select s.lease_until from pgbaton.held_span as s
-            where s.state in ('active', 'cancelling') and s.lease_until >= leases_from and s.lease_until < at
-            order by s.lease_until
-            limit 1
+            select e.lease_until from pgbaton._first_expiry(leases_from, at, true, null) as e
         ));
     end if;
     -- A sweep assumes that a transaction which stores a time below the watermark has an id below below_xid. An id from

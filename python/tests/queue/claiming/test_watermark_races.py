@@ -246,13 +246,13 @@ def test_a_horizon_from_an_older_transaction_waits_for_a_younger_enqueue(
 ):
     producer, claimer = open_session(), open_session()
     db.rows("select pgbaton.create_queue('other')")
+    clock.advance("1 second")
     claimer.begin(isolation)
     claimer.one("select pg_current_xact_id()::text")
     producer.begin()
     job = producer.enqueue("q")
     place = position(producer, job)
     db.rows("select count(pgbaton.enqueue_job('q')) from generate_series(1, 600)")
-    clock.advance("1 second")
     assert claimer.claim("other") == {}
     claimer.commit()
     assert db.one("select max(value) from pgbaton.watermark where kind = 'horizon'") > place
