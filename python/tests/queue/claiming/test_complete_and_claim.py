@@ -203,7 +203,7 @@ def test_the_combined_call_reads_no_more_than_separate_calls(
 
 
 def test_the_combined_call_still_records_watermarks(db: Session, clock: Clock) -> None:
-    """They need a transaction that has not written yet, and its completions come first."""
+    """It records them before its completions, so they need no id of a subtransaction."""
     db.rows("select pgbaton.create_queue('q')")
     db.enqueue_batch("q", 100)
     held = next_batch(db, {})
@@ -214,6 +214,6 @@ def test_the_combined_call_still_records_watermarks(db: Session, clock: Clock) -
         assert held
         noted = db.rows(
             "select kind::text from pgbaton.watermark where recorded_at = pgbaton._now()"
-            " and below_xid < '18446744073709551615' and kind in ('horizon', 'due', 'lease')"
+            " and below_xid::xid = xmin and kind in ('horizon', 'due', 'lease')"
         )
         assert {kind for (kind,) in noted} == {"horizon", "due", "lease"}
