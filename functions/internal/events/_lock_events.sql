@@ -8,6 +8,9 @@ language plpgsql volatile
 as $$
 declare
     v_max_rows constant integer := pgbaton._row_limit_in_time(1000);
+    -- _snapshot_is_current is also false if the transaction has merely written before.
+    v_sees_all_commits constant boolean := is_snapshot_current
+        or not (pgbaton._has_unseen_commit() or pgbaton._has_later_commit());
     v_events pgbaton.baton_release[];
 begin
     v_events := array(
@@ -16,6 +19,7 @@ begin
             when r.blockers is not null then not r.blockers <@ array(select pg_snapshot_xip(pg_current_snapshot()))
             when is_snapshot_current then true
             when pgbaton._may_be_own_row(r.xmin) then false
+            when v_sees_all_commits then true
             -- Safe if the parent has finished: a child that began to watch it after the snapshot has its own event.
             when r.parent_id is not null then not exists (
                 select from pgbaton.span as s

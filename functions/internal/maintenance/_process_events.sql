@@ -1,6 +1,5 @@
 -- Processes the key and dependency events that earlier calls left, if any. Failures go to health().
--- Above READ COMMITTED, call it before locking anything: a lock assigns a transaction id, and _snapshot_is_current
--- works only without one.
+-- Above READ COMMITTED, call it as early as possible: some events need a snapshot that has missed no commit.
 create or replace function pgbaton._process_events()
 returns void
 language plpgsql volatile

@@ -1,6 +1,6 @@
--- The steps of a claim that must precede the first write of its transaction, for calls that store outcomes first. Both
--- depend on the transaction having no id: above READ COMMITTED, _process_events can only then tell that its snapshot is
--- current, and a horizon is cheaper to record.
+-- The steps of a claim that come before the first write of its transaction, for calls that store outcomes first. Above
+-- READ COMMITTED, the snapshot is then most likely still current for _process_events, and a horizon is cheaper to
+-- record without a transaction id.
 create or replace function pgbaton._prepare_claim(at timestamptz, has_outcomes boolean)
 returns void
 language plpgsql volatile

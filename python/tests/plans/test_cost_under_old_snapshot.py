@@ -105,6 +105,11 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         [batch(10, KEYS), complete_and_claim(10)],
         10,
     ),
+    "many keys, claimed after another write, under REPEATABLE READ": (
+        FIFO,
+        [batch(10, KEYS), f"perform pg_current_xact_id(); {claim(10)}", COMPLETE_ALL],
+        10,
+    ),
     "claimed after another write": (
         STANDARD,
         [PLAIN, f"perform pg_current_xact_id(); {claim()}", COMPLETE],

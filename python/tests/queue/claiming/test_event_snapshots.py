@@ -76,3 +76,58 @@ def test_a_free_key_is_passed_on_despite_an_unrelated_commit(db, open_session, s
     assert list(worker.claim("q")) == [second]
     worker.commit()
     sound()
+
+
+def claim_after_a_write(worker, level, queue):
+    """Tries until no event is left, since any commit on the server outdates a snapshot."""
+    claimed = {}
+    for _ in range(100):
+        worker.begin(level)
+        worker.rows("select pg_current_xact_id()")
+        claimed |= worker.claim(queue)
+        worker.commit()
+        if not worker.one("select count(*) from pgbaton.baton_release"):
+            return claimed
+    raise AssertionError("the events are never processed")
+
+
+def finish_first_job(db, level, policy):
+    """Leaves the event of key k: above READ COMMITTED, a completion may have missed a new job."""
+    db.rows("select pgbaton.create_queue('q', %s)", policy)
+    db.enqueue("q", "k")
+    first = db.claim("q")
+    db.begin(level)
+    assert db.complete(first) == ["ok"]
+    db.commit()
+    assert db.one("select count(*) from pgbaton.baton_release") == 1
+
+
+def test_a_claim_after_a_write_removes_the_event_of_an_idle_key(db, sound, level):
+    finish_first_job(db, level, "fifo")
+    assert claim_after_a_write(db, level, "q") == {}
+    sound()
+
+
+@pytest.mark.parametrize("policy", ["fifo", "singleton", "stately"])
+def test_a_claim_after_a_write_passes_a_key_on(db, open_session, sound, level, policy):
+    producer = open_session()
+    db.rows("select pgbaton.create_queue('q', %s)", policy)
+    db.enqueue("q", "k")
+    first = db.claim("q")
+    producer.begin()
+    second = producer.enqueue("q", "k")
+    assert db.complete(first) == ["ok"]
+    producer.commit()
+    assert list(claim_after_a_write(db, level, "q")) == [second]
+    sound()
+
+
+def test_the_event_of_an_idle_key_stays_after_a_later_transaction_commits(db, open_session, level):
+    worker = open_session()
+    finish_first_job(db, level, "fifo")
+    worker.begin(level)
+    worker.rows("select pg_current_xact_id()")
+    db.rows("select pg_current_xact_id()")
+    assert worker.claim("q") == {}
+    worker.commit()
+    assert db.one("select count(*) from pgbaton.baton_release") == 1
