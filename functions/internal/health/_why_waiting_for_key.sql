@@ -18,8 +18,13 @@ begin
     elsif v_holder.lo is null then
         return format(
             'Job %s waits for the baton of key "%s", which no job holds. '
-            'The next claim passes it on once open producer transactions have finished.',
-            job.id, job.singleton_key
+            'The next claim passes it on once open producer transactions have finished.%s',
+            job.id, job.singleton_key,
+            -- An old snapshot decides only about a key with a waiting FIFO job that was never claimed.
+            case when queue.policy <> 'fifo' or job.claimed_at is not null then
+                ' A claim above READ COMMITTED may be unable to if anything has committed since its snapshot. '
+                'If all claims are like that, call pgbaton.run_maintenance() under READ COMMITTED.'
+            end
         );
     elsif v_holder.lease_until is not null and v_holder.lease_token = (pgbaton._live_span(job.id)).lease_token then
         return format(

@@ -131,3 +131,31 @@ def test_the_event_of_an_idle_key_stays_after_a_later_transaction_commits(db, op
     assert worker.claim("q") == {}
     worker.commit()
     assert db.one("select count(*) from pgbaton.baton_release") == 1
+
+
+@pytest.mark.parametrize("policy", ["singleton", "stately"])
+def test_a_key_that_old_snapshots_cannot_pass_on_is_explained(
+    db, open_session, sound, level, policy
+):
+    producer, worker = open_session(), open_session()
+    db.rows("select pgbaton.create_queue('q', %s)", policy)
+    db.enqueue("q", "k")
+    first = db.claim("q")
+    producer.begin()
+    second = producer.enqueue("q", "k")
+    assert db.complete(first) == ["ok"]
+    producer.commit()
+    worker.begin_with_snapshot(level)
+    db.rows("select pg_current_xact_id()")
+    assert worker.claim("q") == {}
+    worker.commit()
+
+    why = db.one("select pgbaton.why_not_running(%s::bigint)", second)
+    assert "call pgbaton.run_maintenance() under READ COMMITTED" in why
+
+    db.rows("select pgbaton.run_maintenance()")
+    worker.begin_with_snapshot(level)
+    db.rows("select pg_current_xact_id()")
+    assert list(worker.claim("q")) == [second]
+    worker.commit()
+    sound()
