@@ -246,15 +246,17 @@ class Worker:
         queues = self.dice.choice([list(self.queues), ["standard"], ["block"], ["block"]])
         size, ahead = self.dice.choice([(10, 0), (40, 0), (1, 2), (3, 10), (0, 2)])
         args = {"queues": queues, "size": size, "ahead": ahead}
-        kinds = self.dice.choice([["id"], ["id"] * 6 + ["completed", "failed", "released", "kept"]])
+        mixed = ["id"] * 6 + ["completed", "failed", "released", "kept"]
+        # Released jobs come back at once, so the third plan sends stale tokens to the fast paths.
+        plan = self.dice.choice([[["id"]], [mixed], [["released"], ["id"]]])
         outcomes, held, earlier = {}, {}, {}
-        for _ in range(self.dice.randint(2, 6)):
+        for call in range(self.dice.randint(2, 6)):
             rows = self.caller.report_and_claim(outcomes, 3.0, args)
             held |= {row[0]: row[4] for row in rows}
             granted_ahead = {row[0] for row in rows[size:]}
             outcomes = {}
             for job in list(held):
-                kind = self.dice.choice(kinds)
+                kind = self.dice.choice(plan[call % len(plan)])
                 if job in granted_ahead and self.dice.random() < 0.3:
                     kind = "unstarted"
                 if job in earlier:
