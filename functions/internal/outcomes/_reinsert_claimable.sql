@@ -58,9 +58,10 @@ begin
     if pgbaton._has_dependencies_or_limits() then
         perform pgbaton._release_capacity(spans);
     end if;
+    -- Each job that went back to waiting needs an event: the holder of its key may end without seeing it.
     perform pgbaton._add_key_events(array_agg(s.queue_id), array_agg(s.singleton_key))
     from unnest(spans) as s
-    where s.policy is null and s.key_position is not null and s.held_key is null;
+    where s.key_position is not null and s.held_key is null and (s.policy is null or v_is_ready);
 
     if not v_is_ready then
         -- Only a FIFO job holds its key while it waits for its time.

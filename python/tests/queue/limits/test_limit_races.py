@@ -632,6 +632,44 @@ def test_a_key_fills_and_has_room_again_in_two_open_transactions(
     sound()
 
 
+RETURNS_TO_ITS_KEY = {
+    "release": "select pgbaton.release_jobs(array[%s::bigint], %s)",
+    "unstarted": """
+        select pgbaton.report_and_claim(jsonb_build_array(jsonb_build_object(
+            'job_id', %s::bigint, 'lease_token', %s::bigint, 'outcome', 'unstarted'
+        )), 'worker', '[{"queue": "q"}]', batch_size => 0)
+    """,
+    "expired lease": "select pgbaton.recover_stale_jobs(), %s::bigint, %s::bigint",
+    "failure": "select pgbaton.fail_job(%s::bigint, 'no', %s::bigint)",
+}
+
+
+@pytest.mark.parametrize(("holder", "limit"), [("claimed", 3), ("deleted", 2)])
+@pytest.mark.parametrize("way", RETURNS_TO_ITS_KEY)
+def test_a_job_returns_to_its_key_while_the_holder_gives_up_the_baton(
+    db, open_session, clock, sound, way, holder, limit
+):
+    """The call that takes the baton sees no waiting job, so the returning one needs an event."""
+    create(db, "singleton", f"key_limit => {limit}")
+    db.rows("select pgbaton.update_queue('q', retry_delay => '0')")
+    first, second = db.enqueue("q", "k"), db.enqueue("q", "k")
+    token = db.claim("q", 1, "1 minute")[first]
+    returning = open_session()
+    db.never_waits()
+    if way == "expired lease":
+        clock.advance("2 minutes")
+    returning.begin()
+    returning.rows(RETURNS_TO_ITS_KEY[way], first, token)
+    if holder == "claimed":
+        assert list(db.claim("q")) == [second]
+    else:
+        db.rows("select pgbaton.delete_job('q', %s::bigint)", second)
+    returning.commit()
+    clock.advance("20 seconds")
+    assert list(db.claim("q")) == [first]
+    sound()
+
+
 def fill_a_key_in_an_open_claim(db: Session, starting: Session) -> dict[int, int]:
     """Returns the job that runs in the other of the two slots. Two more jobs wait."""
     create(db, "singleton", "key_limit => 2")
