@@ -18,7 +18,9 @@ begin
     if force is not true then
         perform pgbaton._require_no_live_jobs(v_queue, 'Drain it, or pass force => true to drop its jobs as well.');
     end if;
-    delete from pgbaton.job_wait as w where w.queue_id = v_queue.id;
+    perform pgbaton._delete_waits(array(
+        select distinct w.child_id from pgbaton.job_wait as w where w.queue_id = v_queue.id
+    ));
     select array_agg(w.queue_id) as queue_ids, array_agg(w.parent_id) as parent_ids into v_waits
     from (
         select distinct on (n.parent_id) n.parent_id, n.queue_id from pgbaton.job_wait as n
@@ -32,8 +34,7 @@ begin
     perform pgbaton._require_other_grants(v_queue);
     -- Rows of job and job_history become orphans, which retention deletes.
     delete from pgbaton.span as s where s.queue_id = v_queue.id;
-    delete from pgbaton.baton_release as r where r.queue_id = v_queue.id and r.parent_id is null;
-    delete from pgbaton.deferred_release as d where d.queue_id = v_queue.id;
+    perform pgbaton._delete_key_events(v_queue.id);
     perform pgbaton._delete_key_locks(array(
         select l.ctid from pgbaton.baton_lock as l where l.queue_id = v_queue.id for update skip locked
     ));

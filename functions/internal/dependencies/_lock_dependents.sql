@@ -23,7 +23,7 @@ begin
     from found as f
     left join locked as l on l.lo = f.lo;
     if v_finished is not null then
-        delete from pgbaton.job_wait as w where w.child_id = any (v_finished);
+        perform pgbaton._delete_waits(v_finished);
     end if;
     return coalesce(v_locked, '{}');
 end;

@@ -65,8 +65,8 @@ begin
                     else
                         v_to_cancel := v_to_cancel || v_locked;
                     end if;
-                elsif v_verdict = 'blocked' and (pgbaton._live_span(v_wait.child_id)).lo is null then
-                    perform pgbaton._lock_dependents(array[v_wait.child_id]);  -- deletes its job_wait rows
+                elsif v_verdict in ('blocked', 'busy') and (pgbaton._live_span(v_wait.child_id)).lo is null then
+                    perform pgbaton._delete_waits(array[v_wait.child_id]);
                 end if;
                 v_again := v_again or v_verdict = 'busy';
             end loop;

@@ -20,8 +20,7 @@ begin
             hint = 'Let them run first, or pass force => true to let them run concurrently.';
     end if;
     delete from pgbaton.paused_key as k where k.queue_id = queue.id;
-    delete from pgbaton.baton_release as r where r.queue_id = queue.id and r.parent_id is null;
-    delete from pgbaton.deferred_release as d where d.queue_id = queue.id;
+    perform pgbaton._delete_key_events(queue.id);
     -- In a standard queue, each job with a key has its own span.
     with removed as (
         delete from only pgbaton.span as s
