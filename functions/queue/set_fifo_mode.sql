@@ -39,6 +39,11 @@ begin
             perform pgbaton._drop_key_limit(v_queue);  -- locks the queue's row, so it must follow the spans
         end if;
     end if;
+    -- Touch the delayed spans without a key, which are otherwise unchanged. A call with an older snapshot then raises
+    -- 40001 instead of making them due under the previous policy.
+    update only pgbaton.span as s set ready = false
+    where s.queue_id = v_queue.id and s.singleton_key is null and not s.ready
+        and s.state in ('pending', 'retry', 'unknown_retry');
     update pgbaton.queue as q
     set policy = case when enabled then 'fifo'::pgbaton.queue_policy else 'standard' end,
         is_reordered = enabled and exists (

@@ -11,6 +11,7 @@ declare
     v_sleeper_floor constant bigint := pgbaton._sleeper_floor();
     v_los bigint[];
     v_positions bigint[];
+    v_queue_ids integer[];
     v_plain_los bigint[];
     v_ordered_los bigint[];
     v_count bigint := 0;
@@ -37,19 +38,21 @@ begin
         cross join lateral pgbaton._due_of_others(f.lane_ids, due_from, at, least(max_spans, 200)) as n
         where n.lo <> all (f.los)
     ), positions as materialized (
-        select
-            d.lo, nextval('pgbaton.position_seq') as position,
-            (select q.policy = 'standard' from pgbaton.queue as q where q.id = d.queue_id) as is_plain
-        from due as d
+        select d.lo, d.queue_id, nextval('pgbaton.position_seq') as position from due as d
     )
-    select
-        array_agg(t.lo order by t.lo), array_agg(t.position order by t.lo),
-        array_agg(t.lo) filter (where t.is_plain), array_agg(t.lo) filter (where not t.is_plain)
-    into v_los, v_positions, v_plain_los, v_ordered_los
+    select array_agg(t.lo order by t.lo), array_agg(t.position order by t.lo), array_agg(t.queue_id order by t.lo)
+    into v_los, v_positions, v_queue_ids
     from positions as t;
     if v_los is null then
         return 0;
     end if;
+    -- A new statement, because set_fifo_mode may have committed between the previous one's snapshot and its locks.
+    select array_agg(d.lo) filter (where q.is_plain), array_agg(d.lo) filter (where not q.is_plain)
+    into v_plain_los, v_ordered_los
+    from unnest(v_los, v_queue_ids) as d (lo, queue_id)
+    cross join lateral (
+        select n.policy = 'standard' as is_plain from pgbaton.queue as n where n.id = d.queue_id offset 0
+    ) as q;
 
     if v_plain_los is not null then
         with removed as (
