@@ -37,10 +37,24 @@ LEVELS = ["read committed"] * 4 + ["repeatable read"] * 2 + ["serializable"]
 BACKLOG = 1_000  # jobs; producers wait above it
 TENANTS = ("a", "b", "c")
 LABELS, JOB_TYPES = ("red", "green", "blue"), ("", "x", "y")  # those of the jobs of tenants
+BUSY_KEY_JOBS = 8
 
 
 def has_tenants(caller: Caller) -> bool:
     return (caller.folder / "tenants").exists()
+
+
+def enqueue_batch(caller, queue, jobs, tags, job_type):
+    """jobs: a uid and a key for each."""
+    keys = None if KEYS[queue] == [None] else [key for _, key in jobs]
+    caller.call(
+        "enqueue_batch",
+        "select pgbaton.enqueue_batch(%s, array(select jsonb_build_object('uid', u.uid)"
+        " from unnest(%s::text[]) with ordinality as u (uid, n) order by u.n), %s,"
+        " tags => %s, job_type => %s)",
+        [queue, [uid for uid, _ in jobs], keys, tags, job_type],
+        {"queue": queue, "jobs": jobs},
+    )
 
 
 class Producer:
@@ -98,15 +112,7 @@ class Producer:
     def batch(self, queue: str | None = None, key: str | None = None) -> None:
         queue = queue or self.dice.choice(self.queues)
         jobs = self.jobs(queue, 12, key)
-        keys = None if KEYS[queue] == [None] else [key for _, key in jobs]
-        self.caller.call(
-            "enqueue_batch",
-            "select pgbaton.enqueue_batch(%s, array(select jsonb_build_object('uid', u.uid)"
-            " from unnest(%s::text[]) with ordinality as u (uid, n) order by u.n), %s,"
-            " tags => %s, job_type => %s)",
-            [queue, [uid for uid, _ in jobs], keys, self.tags, self.job_type],
-            {"queue": queue, "jobs": jobs},
-        )
+        enqueue_batch(self.caller, queue, jobs, self.tags, self.job_type)
 
     def list(self, queue: str | None = None, key: str | None = None) -> None:
         queue = queue or self.dice.choice(self.queues)
@@ -182,6 +188,7 @@ class Worker:
         self.name = caller.recorder.process
         self.late: list[tuple[float, list[int], int]] = []
         self.queues = NARROWED if caller.user else QUEUES
+        self.busy_keys = 0
 
     def run(self) -> None:
         while not self.caller.is_over("abandon"):
@@ -199,6 +206,8 @@ class Worker:
             return True
         if self.dice.random() < 0.3 and self.work_as_a_worker():
             return True
+        if self.dice.random() < 0.1 and not (has_tenants(self.caller) or self.caller.is_over()):
+            self.follow_a_busy_key()
         rows = self.claim([], None)
         if not rows:
             return False
@@ -269,6 +278,28 @@ class Worker:
         outcomes |= {job: (token, "id") for job, token in held.items()}
         self.caller.report_and_claim(outcomes, 3.0, {**args, "size": 0, "ahead": 0})
         return True
+
+    def follow_a_busy_key(self):
+        """Enqueues jobs on one key, and runs them until another worker takes the key.
+
+        A hand-over needs a waiting successor and no other claimable job, which the shared keys
+        seldom offer on a busy machine. So the jobs have a type of their own, and it asks for that.
+        """
+        self.busy_keys += 1
+        key = f"{self.name}/{self.busy_keys}"
+        jobs = [(f"{key}/{n}", key) for n in range(BUSY_KEY_JOBS)]
+        enqueue_batch(self.caller, "block", jobs, [], self.name)
+        args = {"queues": ["block"], "size": 10, "ahead": 0, "job_types": [self.name], "tags": []}
+        outcomes, released = {}, {}
+        while rows := self.caller.report_and_claim(outcomes, 3.0, args):
+            tokens = {row[0]: row[4] for row in rows}
+            if stale := {job: (released.pop(job), "id") for job in tokens if job in released}:
+                more = self.caller.report_and_claim(stale, 3.0, args)
+                tokens |= {row[0]: row[4] for row in more}
+            kind = self.dice.choice(["id", "id", "completed", "released"])
+            outcomes = {job: (token, kind) for job, token in tokens.items()}
+            if kind == "released":
+                released |= tokens
 
     def work_key_batches(self):
         """Reports each batch in parts, and ends some early. False if it got none."""

@@ -161,6 +161,7 @@ class Caller:
             for job, (token, kind) in outcomes.items()
             if kind != "id"
         ]
+        types = [{"job_type": name} for name in args.get("job_types", ())] or [{}]
         rows = self._made(
             [*calls, claims],
             "select kind, verdict, id, queue, singleton_key, attempt, lease_token,"
@@ -170,7 +171,7 @@ class Caller:
             [
                 json.dumps(sent),
                 self.recorder.process,
-                json.dumps([{"queue": queue} for queue in args["queues"]]),
+                json.dumps([{"queue": queue, **t} for queue in args["queues"] for t in types]),
                 args["size"],
                 args["ahead"],
                 lease,
