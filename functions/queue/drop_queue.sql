@@ -12,12 +12,9 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_queue constant pgbaton.queue := pgbaton._quiesce_queue(queue, with_jobs => force);
+    v_queue constant pgbaton.queue := pgbaton._prepare_drop(queue, force);
     v_waits record;  -- the queue's jobs that jobs of other queues wait for
 begin
-    if force is not true then
-        perform pgbaton._require_no_live_jobs(v_queue, 'Drain it, or pass force => true to drop its jobs as well.');
-    end if;
     perform pgbaton._delete_waits(array(
         select distinct w.child_id from pgbaton.job_wait as w where w.queue_id = v_queue.id
     ));
@@ -41,7 +38,6 @@ begin
     delete from pgbaton.paused_key as k where k.queue_id = v_queue.id;
     -- Maintenance deletes the turns, pauses and starts of its tenants.
     delete from pgbaton.tenant_limit as l where l.queue_id = v_queue.id;
-    delete from pgbaton.tenant_usage as u where u.queue_id = v_queue.id;
     delete from pgbaton.dedup as d where d.queue_id = v_queue.id;
     delete from pgbaton.subscription as s where s.queue_id = v_queue.id;
     delete from pgbaton.schedule as s where s.queue_id = v_queue.id;
@@ -53,16 +49,8 @@ begin
     end if;
     delete from pgbaton.queue_sample as s where s.queue_id = v_queue.id;
     delete from pgbaton.key_block as b where b.queue_id = v_queue.id;
-    delete from pgbaton.permit as p where p.queue_id = v_queue.id;
-    delete from pgbaton.key_start as k where k.queue_id = v_queue.id;
     delete from pgbaton.queue_limit as l where l.queue_id = v_queue.id;
     delete from pgbaton.lease_loss as l where l.queue_id = v_queue.id;
-    delete from pgbaton.watermark as w using pgbaton.lane as l
-    where w.kind in ('lane', 'turn') and w.lane_id = l.id and l.queue_id = v_queue.id
-        and (w.kind = 'lane' or pgbaton._is_tenant_lane(l.id));
-    delete from pgbaton.watermark as w where w.kind = 'turn' and w.lane_id = v_queue.id;
-    delete from pgbaton.rewind as r using pgbaton.lane as l where r.lane_id = l.id and l.queue_id = v_queue.id;
-    delete from pgbaton.lane as l where l.queue_id = v_queue.id;
     delete from pgbaton.queue as q where q.id = v_queue.id;
     perform pgbaton._audit('drop_queue', queue, null, null, case when force then 'forced' end);
     -- Idle workers registered its id, which a new queue of the same name will not have.

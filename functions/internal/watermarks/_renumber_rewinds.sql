@@ -1,6 +1,7 @@
 -- Replaces up to 1,000 old rewinds by one with a new id for each lane. There are two kinds: those that a long
 -- transaction committed below the event watermark, where no claim reads them, and those of lanes that no worker serves,
 -- which would keep that watermark from rising. proven: the argument of _event_watermark.
+-- Those of a lane that has been deleted are not replaced.
 create or replace function pgbaton._renumber_rewinds(proven xid8)
 returns void
 language plpgsql volatile
@@ -23,6 +24,8 @@ begin
         returning r.lane_id, r.position
     )
     insert into pgbaton.rewind (lane_id, position)
-    select g.lane_id, min(g.position) from gathered as g group by g.lane_id;
+    select g.lane_id, min(g.position) from gathered as g
+    group by g.lane_id
+    having exists (select from pgbaton.lane as l where l.id = g.lane_id offset 0);
 end;
 $$;
