@@ -1,5 +1,6 @@
 """A write goes on after a lost connection, whatever its SQLSTATE. These tests need no JVM."""
 
+import os
 import select
 from contextlib import nullcontext
 from types import SimpleNamespace
@@ -17,13 +18,26 @@ COUNTS = Counts(0, 0, 0, 0)
 
 
 @pytest.fixture
-def write(dsn):
+def write(dsn, monkeypatch):
+    monkeypatch.setenv("PGSSLMODE", "disable")  # lose() writes to the socket
     return Write(Target.resolve(dsn), "q", "run", False, None, None, None)
+
+
+def message(kind, body):
+    """A message of PostgreSQL's wire protocol."""
+    return kind + (len(body) + 4).to_bytes(4, "big") + body
 
 
 def lose(connection):
     """The server ends the session with 25P03, which is no OperationalError."""
-    connection.execute("set idle_in_transaction_session_timeout = 1")
+    connection.execute("select")
+    # libpq turns an error between two statements into a notice. If it read the reply to SET, it
+    # could read the error with it, so this one statement goes over the bare socket.
+    query = b"set idle_in_transaction_session_timeout = 1\0"
+    reply = message(b"C", b"SET\0") + message(b"Z", b"T")
+    os.write(connection.fileno(), message(b"Q", query))
+    select.select([connection], [], [], 60)
+    assert os.read(connection.fileno(), len(reply)) == reply
     select.select([connection], [], [], 60)
     connection.execute("select")
 
