@@ -11,7 +11,13 @@ from pgbaton import _assemble
 
 ROOT = Path(__file__).resolve().parents[3]
 # The commit whose recorded/ describes each release. For 0.1.0 that is the first one with a record.
-COMMITS = {"0.1.0": "c9350467", "0.2.0": "866e7a2e", "0.3.0": "7f729239", "0.4.0": "28a6eb29"}
+COMMITS = {
+    "0.1.0": "c9350467",
+    "0.2.0": "866e7a2e",
+    "0.3.0": "7f729239",
+    "0.4.0": "28a6eb29",
+    "0.5.0": "79680ff5",
+}
 # The record of 0.1.0 includes these views, which no role was granted.
 INTERNAL = {"relation claimable_span", "relation held_span"}
 

@@ -23,7 +23,7 @@ from unchanged import Change, changes, is_test
 from pgbaton.embedded import default_bindir
 
 ROOT = Path(__file__).resolve().parents[3]
-BASELINE = "28a6eb29aedc938ba8a54ab684d85c73cb2dda56"
+BASELINE = "79680ff5d9666b1a61b6b16751f6ffae10a38f94"
 TESTS = ROOT / "python" / "tests"
 EXCEPTIONS = TESTS / "behaviour_exceptions.txt"
 PRODUCT = ("functions", "migrations", "sql", "python/pgbaton", "python/pytest_pgbaton.py")
@@ -44,21 +44,6 @@ HELPERS = (
     "python/tests/worker/conftest.py",
     "python/tests/worker/fast_worker.py",
 )
-# Private modules that the baseline's tests import, and that have moved since: the start of each
-# import statement, and what replaces it.
-WORK = "from pgbaton.spark._work"
-MOVED = {
-    f"{WORK} import claim": f"{WORK}.claim import held_jobs",
-    f"{WORK} import failures": f"{WORK}.driver import failures",
-    f"{WORK}.buckets import": f"{WORK}.claim.buckets import",
-    f"{WORK}.claim import Claim": f"{WORK}.claim.held_jobs import Claim",
-    f"{WORK}.payloads import": f"{WORK}.values.payloads import",
-    f"{WORK}.results import": f"{WORK}.values.results import",
-    f"{WORK}.values import": f"{WORK}.values.worker import",
-}
-# The baseline's tests need a delay that only the server refuses, and Snooze now refuses theirs.
-OVERFLOWING = '"3000000000 months -250000000 years 1 hour"'
-STAND_INS = {f'{start}"a while")': f"{start}{OVERFLOWING})" for start in ("Snooze(", "after=")}
 # Every Python test loads the harness. It makes databases and selects tests.
 PLUGINS = ("most_cases", "prerequisites", "sampling", "tiers", "usage")
 LOADED = (*PLUGINS, "polling", "profiled", "session_pool")
@@ -92,18 +77,9 @@ def make_tree(tree: Path, code: Path) -> None:
     for helper in [*ROOT.glob("pgtap/lib/*.sql"), *TESTS.glob("helpers/*.py"), *archives]:
         if not (target := tree / helper.relative_to(ROOT)).exists():
             shutil.copy2(helper, target)
-    follow_moves(tree)
     (tree / "build").mkdir()
     for installed in ("axe", "node"):
         (tree / "build" / installed).symlink_to(ROOT / "build" / installed)
-
-
-def follow_moves(tree: Path) -> None:
-    for module in tree.glob("python/tests/**/test_*.py"):
-        text = module.read_text("utf-8")
-        for old, new in (MOVED | STAND_INS).items():
-            text = text.replace(old, new)
-        module.write_text(text, "utf-8")
 
 
 def names_of_tests(module: Path) -> list[str]:
