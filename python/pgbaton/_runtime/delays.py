@@ -22,6 +22,7 @@ LONGEST = 100 * YEAR
 EARLIEST_UNIX_TIME = 10**9
 """A bare number from here on is a time after 2001, and not a wait of more than 31 years."""
 PASSED_DELAY = timedelta(seconds=timing.PASSED_DELAY)
+SHORTEST_SNOOZE = timedelta(seconds=timing.SHORTEST_SNOOZE)
 FORMS = "a timedelta, an aware datetime, a Retry-After header, or text as '90 seconds'"
 
 UNITS = {
@@ -74,6 +75,14 @@ def seconds_of(delay: Delay) -> float:
 def snooze_interval(delay: Delay) -> Interval | None:
     """What to send for a Snooze; None if it is so short that the worker would spin."""
     return None if seconds_of(delay) < timing.SHORTEST_SNOOZE else _interval(delay)
+
+
+def is_own_duration(delay: Delay) -> bool:
+    """Whether the handler chose the wait: it has not passed, and is no form of a Retry-After."""
+    if isinstance(delay, str) and re.fullmatch(NUMBER, delay.strip()):
+        return False
+    found = _parsed(delay)
+    return not isinstance(found, datetime) and found >= 0
 
 
 def retry_interval(delay: Delay) -> Interval:

@@ -23,7 +23,15 @@ from typing import Any, Literal, TypeAlias, TypeGuard, cast
 
 from pgbaton._client.tracing import type_name
 from pgbaton._runtime import timing
-from pgbaton._runtime.delays import PASSED_DELAY, Delay, retry_interval, seconds_of, snooze_interval
+from pgbaton._runtime.delays import (
+    PASSED_DELAY,
+    SHORTEST_SNOOZE,
+    Delay,
+    is_own_duration,
+    retry_interval,
+    seconds_of,
+    snooze_interval,
+)
 from pgbaton._runtime.frames import cause_of, location_of, report_of
 from pgbaton._serde.arguments import (
     Interval,
@@ -132,8 +140,9 @@ class Snooze(Exception):
 
     Args:
         delay (timedelta | datetime | str): when it is claimable again: a duration, an aware
-            datetime, or the text of a Retry-After header. A time that has passed, or is less than
-            10 ms away, means 10 ms, and a quarter of a second if the job keeps asking for that.
+            datetime, or the text of a Retry-After header. It waits at least 10 ms, so
+            `timedelta(0)` suits a job that works in chunks. A job that keeps asking for a time that
+            has passed, for the header "0" or for a pause of zero waits a quarter of a second.
         pause (str): "tenant" or "queue": the other jobs of its tenant or queue wait as well, for up
             to an hour. Use it after a status 429. Default: only this job waits.
 
@@ -273,7 +282,10 @@ def _ruled(error: BaseException, ruling: Ruling | None) -> Failed | Released:
         if isinstance(ruling, Snooze):
             run_in = snooze_interval(ruling.delay)
             if run_in is None:
-                return Released(PASSED_DELAY, pause=ruling._pause, is_immediate=True)
+                # A pause answers a receiver's refusal, which may go on for ever.
+                goes_on = ruling._pause is None and is_own_duration(ruling.delay)
+                run_in = SHORTEST_SNOOZE if goes_on else PASSED_DELAY
+                return Released(run_in, pause=ruling._pause, is_immediate=True)
             return Released(run_in, pause=ruling._pause)
         if isinstance(ruling, Retry) and ruling.after is not None:
             retry_in = retry_interval(ruling.after)

@@ -41,7 +41,7 @@ HUNG_AFTER = 1.0
 BUSY_KEY_DELAY = 1.0
 """A job is deferred by this much while a lost handler runs its key, or it would return at once."""
 SHORTEST_SNOOZE = 0.01
-"""A shorter Snooze counts as one whose time has passed."""
+"""No Snooze waits less, so that other jobs get the slot. A burst stays for it."""
 PASSED_DELAY = 0.25
 """The wait for a time that has passed, so that the worker does not spin if a job repeats it."""
 BLOCKED_KEY_LIMIT = 300.0

@@ -111,6 +111,13 @@ def in_own_loop(job):
     asyncio.run(in_task_group(job))
 
 
+def in_chunks(job):
+    with Path(job.payload["log"]).open("a") as log:
+        log.write(".")
+        if log.tell() < job.payload["chunks"]:
+            raise Snooze("0 seconds")
+
+
 KEPT = []
 
 

@@ -9,6 +9,7 @@ from email.utils import format_datetime
 
 import psycopg
 import pytest
+from process_handlers import in_chunks
 from workers import running, wait_until
 
 from pgbaton import Retry, Snooze, Worker
@@ -30,6 +31,7 @@ PASSED = [
     "Thu, 01 Jan 1970 00:00:00 GMT",
 ]
 ZERO = [timedelta(0), "0", "0 seconds", "00:00:00", "PT0S"]
+CHUNK = [timedelta(0), "0 seconds", "0s", "00:00:00", "PT0S", timedelta(microseconds=1), "5 ms"]
 POINTS = {
     "datetime": lambda at: at.astimezone(timezone(-5 * HOUR)),
     "HTTP date": lambda at: format_datetime(at, usegmt=True),
@@ -46,11 +48,24 @@ def in_a_handler(make, delay):
     return context.run(make, delay)
 
 
-@pytest.mark.parametrize("delay", [*PASSED, *ZERO, timedelta(microseconds=1)], ids=str)
-def test_a_snooze_is_never_immediate(delay):
-    snoozes, outcome = ImmediateSnoozes(), of_error(Snooze(delay))
+@pytest.mark.parametrize(
+    ("delay", "pause"),
+    [*[(delay, None) for delay in [*PASSED, "0", " 00 ", "0.0"]], *[(d, "queue") for d in CHUNK]],
+    ids=str,
+)
+def test_a_snooze_is_never_immediate(delay, pause):
+    snoozes, outcome = ImmediateSnoozes(), of_error(Snooze(delay, pause=pause))
     waits = [snoozes.paced(job_id, outcome).run_in for job_id in (1, 1, 1, 1, 1, 2)]
     assert waits == [QUICK, QUICK, QUICK, FLOOR, FLOOR, QUICK]
+
+
+@pytest.mark.parametrize("delay", CHUNK, ids=str)
+def test_the_snooze_of_a_chunk_stays_quick_and_starts_the_count_again(delay):
+    snoozes, chunk, refused = ImmediateSnoozes(), of_error(Snooze(delay)), of_error(Snooze("0"))
+    outcomes = [*[chunk] * 5, *[refused] * 3, chunk, *[refused] * 4]
+    assert [snoozes.paced(1, one).run_in for one in outcomes] == [*[QUICK] * 12, FLOOR]
+    assert of_error(KeyError(), {KeyError: Snooze(delay)}) == chunk
+    assert of_error(ExceptionGroup("both", [Snooze(delay), Snooze("0")])) == refused
 
 
 def test_a_retry_is_immediate_only_for_zero():
@@ -201,8 +216,11 @@ def test_no_text_that_the_server_accepts_is_refused(dsn):
     assert [seconds_of(text) for text in texts[:8]] == [30, 30, 300, 3900, 5400, 420 * DAY, 100, 0]
 
 
-@pytest.mark.parametrize("pause", [None, "queue"])
-@pytest.mark.parametrize("delay", [timedelta(0), PASSED[-1]], ids=str)
+@pytest.mark.parametrize(
+    ("delay", "pause"),
+    [("0", None), (timedelta(0), "queue"), (PASSED[-1], None), (PASSED[-1], "queue")],
+    ids=str,
+)
 def test_snoozes_without_a_wait_are_counted_and_use_no_attempt(dsn, client, delay, pause):
     job_id = client.enqueue_job("orders", singleton_key="a", max_attempts=1)
     worker, claims = Worker(dsn), []
@@ -233,6 +251,33 @@ def test_a_burst_and_a_test_stay_for_a_snooze_of_zero(dsn, client, how, pause):
 
     worker.run(burst=True) if how == "burst" else run_jobs(client, worker)
     assert client.get_job(job_id).state == "completed"
+
+
+@pytest.mark.parametrize("how", ["thread", "process", "list", "run_jobs"])
+def test_a_burst_finishes_a_job_that_works_in_chunks(dsn, client, tmp_path, how):
+    payload = {"log": str(tmp_path / "chunks"), "chunks": 12}
+    ids = [client.enqueue_job("orders", payload, singleton_key="a", max_attempts=1) for _ in "12"]
+    worker = Worker(dsn)
+    if how == "list":
+        worker.batch_handler("orders")(lambda jobs: in_chunks(jobs[0]))
+    else:
+        worker.handler("orders", process=how == "process")(in_chunks)
+    run_jobs(client, worker) if how == "run_jobs" else worker.run(burst=True)
+    jobs = [client.get_job(job_id) for job_id in ids]
+    assert [(job.state, job.attempt) for job in jobs] == [("completed", 1)] * 2
+    assert how == "run_jobs" or jobs[0].snooze_count == 11
+
+
+@pytest.mark.parametrize(("delay", "pause"), [("0", None), (PASSED[0], None), (ZERO[0], "queue")])
+def test_a_burst_ends_beside_a_receiver_that_always_refuses(dsn, client, delay, pause):
+    job_id, worker = client.enqueue_job("mail"), Worker(dsn)
+
+    @worker.handler("mail")
+    def refused(job):
+        raise Snooze(delay, pause=pause)
+
+    assert worker.run(burst=True).given_back >= 4
+    assert client.get_job(job_id).state == "retry"
 
 
 def test_only_a_bare_number_of_more_than_31_years_is_a_unix_time():
