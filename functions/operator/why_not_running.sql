@@ -92,8 +92,8 @@ begin
             job_id, v_job.queue, v_job.queue
         )
         when v_causes.is_key_paused and v_span.held_key is not null then format(
-            'Job %s holds its key, which is paused. Call pgbaton.resume_key(%L, %L).',
-            job_id, v_job.queue, v_job.singleton_key
+            'Job %s holds its key, which is paused. Call pgbaton.resume_key(%L, %s).',
+            job_id, v_job.queue, pgbaton._literal(v_job.singleton_key)
         )
         -- The job may have changed between the reads.
         else coalesce(v_sentences[1], format('Job %s is about to become claimable.', job_id))

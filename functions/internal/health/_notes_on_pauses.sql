@@ -19,7 +19,7 @@ begin
         ),
         case
             when f.tenant = '' then format(' Call pgbaton.resume_queue(%L)', (f.queue).name)
-            else format(' Call pgbaton.resume_tenant(%L, %L)', (f.queue).name, f.tenant)
+            else format(' Call pgbaton.resume_tenant(%L, %s)', (f.queue).name, pgbaton._literal(f.tenant))
         end,
         ' to end the pause.'
     )

@@ -25,8 +25,8 @@ begin
         case when f.is_silent then 'silent worker' else 'running' end,
         case
             when f.is_silent then format(
-                'Worker %s is silent and holds jobs. Call pgbaton.mark_worker_unresponsive(%L) if it is dead.',
-                f.worker_id, f.worker_id
+                'Worker %s is silent and holds jobs. Call pgbaton.mark_worker_unresponsive(%s) if it is dead.',
+                f.worker_id, pgbaton._literal(f.worker_id)
             )
             else format('Job %s has been running on worker %s since %s.', f.job_id, f.worker_id, f.since)
                 || concat(' ' || pgbaton._why_long_running(pgbaton._live_span(f.job_id)))

@@ -11,13 +11,13 @@ declare
     v_but constant text := format('Job %s is claimable, but ', job.id);
     v_queue_call constant text := format(' Call pgbaton.set_queue_limits(%L, …) to change the limit.', queue.name);
     v_tenant_call constant text := format(
-        '%s Call pgbaton.set_tenant_limits(%L, %L, …) to change the limit.',
+        '%s Call pgbaton.set_tenant_limits(%L, %s, …) to change the limit.',
         (
             select ' That is the queue''s default; no limits are set under this tenant''s name.'
             from pgbaton._tenant_limit(queue.id, v_tenant) as l
             where l.tenant = ''
         ),
-        queue.name, v_tenant
+        queue.name, pgbaton._literal(v_tenant)
     );
     v_pausing constant text := ' Job ' || case hold
         when 'queue pause' then pgbaton._pausing_job(queue, '')
@@ -49,8 +49,9 @@ begin
             queue.name, until, v_pausing, queue.name
         )
         when 'tenant pause' then v_but || format(
-            'its tenant "%s" is paused until %s.%s Call pgbaton.resume_tenant(%L, %L) to end the pause.',
-            v_tenant, until, concat(v_pausing, ' ' || pgbaton._why_own_limits(queue.id, v_tenant)), queue.name, v_tenant
+            'its tenant "%s" is paused until %s.%s Call pgbaton.resume_tenant(%L, %s) to end the pause.',
+            v_tenant, until, concat(v_pausing, ' ' || pgbaton._why_own_limits(queue.id, v_tenant)), queue.name,
+            pgbaton._literal(v_tenant)
         )
         when 'queue rate' then v_but || (
             select format(

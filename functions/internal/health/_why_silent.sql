@@ -10,8 +10,8 @@ declare
 begin
     return case when v_since is not null then format(
         'Job %s is held by worker %s, which has been silent since %s and may be dead. Its lease expires at %s. '
-        'Call pgbaton.mark_worker_unresponsive(%L) to release its jobs now; if it is alive, they may run twice.',
-        job_id, worker_id, v_since, lease_until, worker_id
+        'Call pgbaton.mark_worker_unresponsive(%s) to release its jobs now; if it is alive, they may run twice.',
+        job_id, worker_id, v_since, lease_until, pgbaton._literal(worker_id)
     ) end;
 end;
 $$;

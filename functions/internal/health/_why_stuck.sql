@@ -55,7 +55,7 @@ begin
         return next;
     end if;
     if v_causes.is_key_paused then
-        call := format('pgbaton.resume_key(%L, %L)', v_queue.name, v_span.singleton_key);
+        call := format('pgbaton.resume_key(%L, %s)', v_queue.name, pgbaton._literal(v_span.singleton_key));
         advice := format('Key "%s" is paused. Call %s.', v_span.singleton_key, call);
         return next;
     end if;

@@ -20,7 +20,9 @@ begin
         when v_is_removal and v_span.state <> 'cancelling' then
             format('To give it up, call pgbaton.cancel_jobs(job_ids => array[%s]).', job_id)
         when v_span.state in ('active', 'cancelling') then
-            format('If its worker has died, call pgbaton.mark_worker_unresponsive(%L).', v_span.worker_id)
+            format(
+                'If its worker has died, call pgbaton.mark_worker_unresponsive(%s).', pgbaton._literal(v_span.worker_id)
+            )
         when exists (select from pgbaton.job_wait as w where w.child_id = _why_refused.job_id) then
             format('To run it without the jobs that it waits for, call pgbaton.stop_waiting(%L, %s).', v_queue, job_id)
         when v_span.run_at > pgbaton._now() then
