@@ -135,7 +135,9 @@ def families(reading: Reading) -> Iterator[Metric]:
     )
     yield from queue_gauges(reading.live)
     runnable = GaugeMetricFamily(
-        "pgbaton_runnable_jobs", "Jobs that are running or could start now.", labels=["queue"]
+        "pgbaton_runnable_jobs",
+        f"Jobs that are running, plus up to {MOST_RUNNABLE:,} that could start now.",
+        labels=["queue"],
     )
     for row in reading.runnable:
         runnable.add_metric([row.queue], row.jobs)

@@ -40,6 +40,7 @@ begin
             'Jobs that wait for a job that failed or was cancelled: ' || pgbaton._first_five(v_stuck.blocked) || '. ',
             'Jobs in a dependency cycle: ' || pgbaton._first_five(v_stuck.cycles) || '. ',
             format('Keys that they block: %s. ', v_stuck.blocked_keys),
+            case when cardinality(v_stuck.blocked) >= 1000 then 'Only the first 1000 jobs are counted. ' end,
             format(
                 'pgbaton.why_not_running(%s) names the call that frees the first.',
                 (v_stuck.blocked || v_stuck.cycles)[1]
@@ -58,7 +59,8 @@ begin
         ) || '. Call pgbaton.resume_queue() to run them.',
         'Queues with jobs in paused keys: ' || pgbaton._first_five(
             array_agg(format('"%s"', q.name) order by q.name) filter (where q.id = any (v_stuck.paused_keys))
-        ) || '. Call pgbaton.resume_key() to run them.'
+        ) || '. Call pgbaton.resume_key() to run them.',
+        case when cardinality(v_stuck.paused_keys) >= 1000 then 'Only the first 1000 paused keys are counted.' end
     ) end into detail
     from pgbaton.queue as q
     where q.id = any (v_stuck.paused_queues || v_stuck.paused_keys);
