@@ -101,7 +101,7 @@ class Worker:
             the dsn, role or database has a statement_timeout; behind a pooler the longer of the
             two applies. Default 5 minutes.
         keep_stacks (bool): keep the traceback of a handler that failed, up to 8,000 characters,
-            for job_attempts; default true.
+            for job_attempts; default true. A longer exception group also lists its members.
         create_queues (bool): create the handlers' missing queues, as create_queue does without
             further settings; needs the rights of an operator. Default false: it waits until they
             are created, and serves the other queues meanwhile.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sysconfig
+from collections.abc import Sequence
 from pathlib import Path
 from traceback import FrameSummary, TracebackException, extract_tb, walk_tb
 
@@ -11,11 +12,17 @@ OURS = f"{Path(__file__).parent.parent}{os.sep}"
 STANDARD_LIBRARY = f"{sysconfig.get_path('stdlib')}{os.sep}"
 CALLERS = {"asgiref", "django", "django_tasks"}
 """Packages through which a Django task is called."""
+MOST_MEMBERS = 200
+"""More than fit in a stored traceback. Python's default would leave out all but 15."""
 
 
 def location_of(error: BaseException) -> FrameSummary | None:
     """The innermost frame of the application."""
-    frames = [frame for frame in extract_tb(error.__traceback__) if not _is_plumbing(frame)]
+    return location_in(extract_tb(error.__traceback__))
+
+
+def location_in(stack: Sequence[FrameSummary]) -> FrameSummary | None:
+    frames = [frame for frame in stack if not _is_plumbing(frame)]
     own = [frame for frame in frames if _package(frame) is None and frame.filename[:1] != "<"]
     if not own:  # the application is installed: it is the package that was called first
         called = [frame for frame in frames if _package(frame) not in CALLERS]
@@ -44,14 +51,16 @@ def is_raised_by_us(error: BaseException) -> bool:
     return any(frame.filename.startswith(OURS) for frame in extract_tb(error.__traceback__)[-1:])
 
 
-def report_of(error: BaseException) -> list[str]:
-    """The parts of the traceback, without the frames through which pgbaton called the handler."""
-    report = TracebackException.from_exception(error, compact=True)
+def report_of(error: BaseException) -> TracebackException:
+    """The traceback, without the frames through which pgbaton called the handler."""
+    report = TracebackException.from_exception(
+        error, compact=True, max_group_width=MOST_MEMBERS, max_group_depth=MOST_MEMBERS
+    )
     theirs = [place for place, frame in enumerate(report.stack) if not _is_plumbing(frame)]
     if theirs:
         above = report.stack[theirs[0] : theirs[-1]]
         report.stack[: theirs[-1]] = [one for one in above if not one.filename.startswith(OURS)]
-    return list(report.format())
+    return report
 
 
 def _is_plumbing(frame: FrameSummary) -> bool:

@@ -33,6 +33,7 @@ from pgbaton._runtime.delays import (
     snooze_interval,
 )
 from pgbaton._runtime.frames import cause_of, location_of, report_of
+from pgbaton._runtime.outline import MAX_OUTLINE, has_group, outline_of
 from pgbaton._serde.arguments import (
     Interval,
     argument,
@@ -56,6 +57,8 @@ CAUSED_BY = "; caused by "
 ONLY_A_REPR = re.compile(r"\w*[\[(]?<[\w.]+(?: object)? at 0x[0-9a-fA-F]+[^<>]*>[\])]?")
 """The message of a wrapper, such as `RetryError[<Future at 0x7f01 raised OSError>]`."""
 MAX_CAUSES = 10
+TASK_GROUP = "unhandled errors in a TaskGroup"
+"""The message of the groups that asyncio and AnyIO raise."""
 NOT_AWAITED = "the handler returned a coroutine, which never ran: await it in an `async def`"
 CURRENT_JOB: ContextVar[Any] = ContextVar("pgbaton_job")
 """Set while a handler runs."""
@@ -271,9 +274,23 @@ def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
         return Stopped()
     if _is_group(error):
         outcomes, is_of_members = _of_group(error, rules or {})
-        outcome = _combined(error, outcomes)
-        return Stopped() if outcome is None else replace(outcome, is_of_members=is_of_members)
-    return _ruled(error, ruling_of(error, rules or {}))
+        if (outcome := _combined(error, outcomes)) is None:
+            return Stopped()
+        outcome = replace(outcome, is_of_members=is_of_members)
+    else:
+        outcome = _ruled(error, ruling_of(error, rules or {}))
+    if isinstance(outcome, Failed) and outcome.error is not None and _needs_report(outcome.error):
+        return replace(outcome, report=_traceback(outcome.error))
+    return outcome
+
+
+def _needs_report(error: BaseException) -> bool:
+    """A Retry says everything in its message, also if a task group has only wrapped it."""
+    if not _is_group(error):
+        return not isinstance(error, Retry)
+    first, *others = error.exceptions
+    has_notes = hasattr(error, "__notes__") or hasattr(first, "__notes__")
+    return bool(others) or has_notes or error.message != TASK_GROUP or _needs_report(first)
 
 
 def _ruled(error: BaseException, ruling: Ruling | None) -> Failed | Released:
@@ -295,9 +312,8 @@ def _ruled(error: BaseException, ruling: Ruling | None) -> Failed | Released:
         message = f"{message_of(error)} (the delay of its rule is invalid: {refusal})"
         return replace(cast(Failed, _ruled(error, None)), message=cleaned(message))
     permanent = isinstance(ruling, Fail) and ruling.permanent
-    report = "" if isinstance(error, Retry) else _traceback(error)
     kind, is_requested = type_name(type(error)), isinstance(ruling, Retry)
-    return Failed(message_of(error), permanent, retry_in, report, error, kind, is_requested)
+    return Failed(message_of(error), permanent, retry_in, "", error, kind, is_requested)
 
 
 def _is_group(error: BaseException | None) -> TypeGuard[BaseExceptionGroup[BaseException]]:
@@ -356,19 +372,17 @@ def _combined(group: BaseException, outcomes: list[Failed | Released]) -> Failed
         waits = [wait for wait in waits if seconds_of(wait) > timing.PASSED_DELAY]
     # One message for each type, so that the jobs of one cause have the same error.
     others = {one.error_type: one.message for one in failures if one.error_type != first.error_type}
-    is_mixed = bool(others) and any(one.report for one in failures)
     return replace(
         first,
         message=cleaned("; also ".join([first.message, *others.values()])),
         retry_in=None if first.is_permanent else max(waits, key=seconds_of, default=None),
-        report=_traceback(group) if is_mixed else first.report,
         error=group,
     )
 
 
 def with_cause(outcome: Outcome) -> Outcome:
     """Adds the traceback of a Retry that was raised for another exception."""
-    if isinstance(outcome, Failed) and is_plain_retry(outcome.error):
+    if isinstance(outcome, Failed) and not outcome.report and is_plain_retry(outcome.error):
         for error in members_of(outcome.error):
             cause = error.__cause__ if error.__suppress_context__ else error.__context__
             if isinstance(error, Retry) and cause is not None:
@@ -377,7 +391,13 @@ def with_cause(outcome: Outcome) -> Outcome:
 
 
 def _traceback(error: BaseException) -> str:
-    return cleaned("".join(report_of(error)[-30:]))
+    report = report_of(error)
+    parts = list(report.format())
+    if not has_group(report):
+        return cleaned("".join(parts[-30:]))
+    if len(whole := "".join(parts)) <= MAX_MESSAGE:
+        return cleaned(whole)
+    return f"{cleaned(outline_of(report), most=MAX_OUTLINE)}\n{cleaned(whole)}"
 
 
 def check_rules(rules: Rules | None) -> None:
@@ -492,10 +512,9 @@ def name_of(kind: type[BaseException]) -> str:
     return f"{kind.__module__}.{kind.__qualname__}"
 
 
-def cleaned(message: str, end: str = "") -> str:
+def cleaned(message: str, end: str = "", most: int = MAX_MESSAGE) -> str:
     """A message that PostgreSQL can store: bounded, not empty, without NUL or lone surrogates."""
-    if len(message) > MAX_MESSAGE:
-        left_out = len(message) - MAX_MESSAGE
-        message = f"{message[:MAX_MESSAGE]}... ({left_out} characters more)"
+    if len(message) > most:
+        message = f"{message[:most]}... ({len(message) - most} characters more)"
     message = (message + end).replace("\0", "\\0")
     return message.encode("utf-8", "backslashreplace").decode("utf-8") or "no message"

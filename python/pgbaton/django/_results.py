@@ -48,6 +48,8 @@ def _class_path(message: str, stack: str | None) -> str:
     own = message.partition(CAUSED_BY)[0]
     texts = f"{re.escape(message)}|{re.escape(own)}"
     found = re.search(rf"^[\w.<>]+(?=: (?:{texts})\n?\Z)", stack or "", re.M)
+    first_line = re.escape(own.partition("\n")[0])  # a group's members have a margin
+    found = found or re.search(rf"(?<=  \| )[\w.<>]+(?=: {first_line}$)", stack or "", re.M)
     found = found or re.match(r"[A-Za-z_][\w.<>]*(?=:|$| \()", own)
     name = found[0] if found else "Exception"
     if "." in name:

@@ -269,3 +269,14 @@ def test_an_error_that_is_stored_with_its_cause_keeps_its_class():
         failed = of_error(error)
         assert "KeyError: 'sku'" in failed.message
         assert stored_error(failed.message, failed.report).exception_class is type(error)
+
+
+@pytest.mark.parametrize("count", [1, 300])
+@pytest.mark.parametrize("kind", [Fail, ConnectionError])
+def test_the_error_of_an_exception_group_has_the_class_of_its_member(kind, count):
+    from pgbaton._runtime.outcomes import of_error
+    from pgbaton.django._results import stored_error
+
+    members = [kind(f"no sku {number}\nin stock") for number in reversed(range(count))]
+    failed = of_error(ExceptionGroup("several", members))
+    assert stored_error(failed.message, failed.report).exception_class is kind

@@ -17,7 +17,7 @@ from typing import Any
 
 import psycopg
 
-from pgbaton import Client, Fail, RunningJob, Snooze
+from pgbaton import Client, Fail, Retry, RunningJob, Snooze
 
 KNOWN: ContextVar[int | None] = ContextVar("known")
 
@@ -111,6 +111,22 @@ def in_own_loop(job):
     asyncio.run(in_task_group(job))
 
 
+def check(kind, number):
+    try:
+        raise {"ValueError": ValueError, "Fail": Fail, "Retry": Retry}[kind](f"problem {number}")
+    except Exception as error:
+        error.add_note(f"note {number}")
+        return error
+
+
+def refuse(job):
+    """Raises a nested group with one member for each class that the payload names."""
+    problems = [check(kind, number) for number, kind in enumerate(job.payload)]
+    group = ExceptionGroup("invoice 17 was refused", [ExceptionGroup("the positions", problems)])
+    group.add_note("note of the group")
+    raise group
+
+
 def in_chunks(job):
     with Path(job.payload["log"]).open("a") as log:
         log.write(".")
@@ -121,6 +137,25 @@ def in_chunks(job):
 KEPT = []
 
 
+def call_service(answer):
+    """Ends with an error that mentions memory, although no allocation has failed."""
+    text = "CUDA out of memory"
+    try:
+        if answer.startswith("native"):
+            float(text)
+        raise (KeyError if answer == "rule" else RuntimeError)(text)
+    except Exception as error:
+        for word, ruling in [
+            ("fail", Fail(text)),
+            ("retry", Retry(text, after="1 hour")),
+            ("snooze", Snooze("1 hour")),
+            ("group", ExceptionGroup(text, [Fail(text), error])),
+        ]:
+            if answer.endswith(word):
+                raise ruling from error
+        raise
+
+
 def allocate(job):
     """Keeps and then uses some MB of address space, and logs the call."""
     with Path(job.payload["log"]).open("a") as calls:
@@ -129,6 +164,8 @@ def allocate(job):
         if keep := job.payload.get("keep"):
             KEPT.append(mmap.mmap(-1, keep << 20))
         bytes(job.payload.get("use", 0) << 20)
+        if answer := job.payload.get("answer"):
+            call_service(answer)
         return os.getpid()
     except MemoryError:
         match job.payload.get("then"):

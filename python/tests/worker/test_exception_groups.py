@@ -1,16 +1,18 @@
 """What an exception group means, as a handler's task group raises it."""
 
 import asyncio
+import re
 from datetime import timedelta
 from itertools import permutations
+from types import SimpleNamespace
 
 import anyio
 import process_handlers
 import pytest
-from process_handlers import in_own_loop, in_task_group
+from process_handlers import in_own_loop, in_task_group, refuse
 
 from pgbaton import Cancelled, Fail, Retry, Snooze, Worker, task, testing
-from pgbaton._runtime.outcomes import Released, Stopped, of_error, with_cause
+from pgbaton._runtime.outcomes import Released, Stopped, members_of, of_error, with_cause
 
 HOUR = timedelta(hours=1)
 RULES = {ConnectionError: Snooze(HOUR)}
@@ -92,8 +94,67 @@ def test_the_traceback_shows_each_kind_of_error():
     assert "KeyError: 'b'" in of_error(group(OSError("a"), KeyError("b"))).report
     retry = Retry()
     retry.__cause__ = OSError("down")
-    assert of_error(group(retry)).report == ""
-    assert "OSError: down" in with_cause(of_error(group(retry))).report
+    wrapped = ExceptionGroup("unhandled errors in a TaskGroup", [retry])
+    assert of_error(wrapped).report == ""
+    assert "OSError: down" in with_cause(of_error(wrapped)).report
+    assert re.search("several.*OSError: down", with_cause(of_error(group(retry))).report, re.S)
+
+
+def assert_is_whole(report, kinds):
+    texts = [
+        "invoice 17 was refused",
+        "note of the group",
+        "the positions",
+        "in refuse",
+        "in check",
+    ]
+    texts += [f"{what} {n}\n" for n in range(len(kinds)) for what in ("problem", "note")]
+    assert [text for text in texts if text not in report] == []
+
+
+@pytest.mark.parametrize("rules", [None, {ExceptionGroup: Retry()}, {ValueError: Fail()}], ids=str)
+@pytest.mark.parametrize("count", [1, 3, 20, 400])
+@pytest.mark.parametrize("kind", ["ValueError", "Fail", "Retry"])
+def test_the_traceback_has_all_that_a_group_says(kind, count, rules):
+    with pytest.raises(ExceptionGroup) as raised:
+        refuse(SimpleNamespace(payload=[kind] * count))
+    outcome = with_cause(of_error(raised.value, rules))
+    assert_is_whole(outcome.report, [kind] * count)
+    assert outcome.message == of_error(members_of(raised.value)[0]).message
+
+
+def test_no_member_displaces_the_others():
+    deep = KeyError("innermost")
+    for _ in range(30):
+        deep = group(deep)
+    hidden = ValueError("told")
+    hidden.__context__, hidden.__suppress_context__ = KeyError("secret"), True
+    large = group(OSError("x" * 10**6), *[OSError("down") for _ in range(2000)], deep, hidden)
+    wrapper = Fail("gave up")
+    wrapper.__cause__ = large
+    for report in (of_error(large).report, of_error(wrapper).report):
+        assert re.search(r"several.*xxx.*down\n.*\(2000 times\).*innermost.*told", report, re.S)
+        assert "secret" not in report
+    assert "innermost" in of_error(deep).report
+    assert len(of_error(group(*[OSError(f"{n:200}") for n in range(2000)])).report) < 65_536
+
+
+@pytest.mark.parametrize("mode", ["thread", "process", "list", "returned"])
+def test_each_kind_of_handler_stores_the_whole_group(dsn, client, mode):
+    def returning(jobs):
+        with pytest.raises(ExceptionGroup) as raised:
+            refuse(jobs[0])
+        return {jobs[0].id: raised.value}
+
+    kinds = ["ValueError", "ValueError", "Retry", "Fail", "Fail"]
+    job_id, worker = client.enqueue_job("mail", kinds), Worker(dsn)
+    if mode in ("list", "returned"):
+        worker.batch_handler("mail")(returning if mode == "returned" else lambda js: refuse(js[0]))
+    else:
+        worker.handler("mail", process=mode == "process")(refuse)
+    worker.run(burst=True)
+    [attempt] = client.job_attempts(job_id)
+    assert_is_whole(attempt.error_stack, kinds)
 
 
 async def with_anyio(job):

@@ -273,7 +273,7 @@ async def _outcome(work: Awaitable[Any]) -> tuple[Any, BaseException | None]:
 def _failure(what: str, error: BaseException, is_wrong_setup: bool = False) -> Exit:
     text = f"{what}: {message_of(error, with_place=False)}"
     if not (is_raised_by_us(error) or isinstance(error, psycopg.OperationalError)):
-        text += "\n" + cleaned("".join(report_of(error)).rstrip())
+        text += "\n" + cleaned("".join(report_of(error).format()).rstrip())
     return Exit(error=text, is_wrong_setup=is_wrong_setup)
 
 

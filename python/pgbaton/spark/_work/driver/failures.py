@@ -18,7 +18,7 @@ RECOUNT_SECONDS = 30.0
 """Attempts are read again for at least this long, since they commit out of order."""
 MOST_CAUSES = 1000
 MOST_LOGGED_PER_PLACE = 20
-FRAME = re.compile(r'^  File ".*", (line \d+, in .*)', re.MULTILINE)
+FRAME = re.compile(r'^[ |]+File ".*", (line \d+, in .*)', re.MULTILINE)
 log = logging.getLogger("pgbaton.spark")
 
 
@@ -63,7 +63,7 @@ class Failures:
 
     def _log(self, queue: str, row: FailedAttempts) -> None:
         """Messages that quote a job's data all differ, so each line of code gets only a few."""
-        place = tuple(FRAME.findall(row.stack or ""))
+        place = tuple(dict.fromkeys(FRAME.findall(row.stack or "")))
         if row.cause in self._logged or self._places[place] >= MOST_LOGGED_PER_PLACE:
             return
         self._logged.add(row.cause)
