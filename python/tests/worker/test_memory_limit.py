@@ -6,8 +6,8 @@ import os
 import pytest
 from process_handlers import allocate
 
-from pgbaton import Worker
-from pgbaton._runtime.system.memory import is_out_of_memory
+from pgbaton import Snooze, Worker
+from pgbaton._runtime.system.memory import has_exhausted, is_out_of_memory
 
 LIMIT = 4000
 """MB of address space, which the handler reserves without touching it."""
@@ -20,7 +20,8 @@ def run(dsn, client, tmp_path):
     def run(*payloads, max_attempts=1):
         log = tmp_path / "calls"
         worker = Worker(dsn, capacity=1)
-        worker.handler("mail", process=True, memory_limit=LIMIT << 20)(allocate)
+        rules = {KeyError: Snooze("1 hour")}
+        worker.handler("mail", process=True, memory_limit=LIMIT << 20, rules=rules)(allocate)
         worker.handler("mail", "unlimited", process=True)(allocate)
         ids = [
             client.enqueue_job(
@@ -73,6 +74,46 @@ def test_a_process_that_another_handler_filled_is_not_used(run):
 def test_the_retry_of_a_hidden_memory_error_gets_a_new_process(run):
     jobs, _ = run({"keep": 2500}, {"use": 2500, "then": "hide"}, max_attempts=2)
     assert (jobs[1].state, jobs[1].attempt) == ("completed", 2)
+
+
+@pytest.mark.parametrize(
+    ("keep", "answer", "state"),
+    [
+        (2500, "quote", "failed"),
+        (2500, "fail", "failed"),
+        (2500, "rule", "retry"),
+        (2500, "native retry", "failed"),
+        (2500, "native snooze", "retry"),
+        (2500, "native group", "failed"),
+        (0, "native", "failed"),
+    ],
+)
+def test_an_error_that_only_mentions_memory_keeps_its_outcome(run, keep, answer, state):
+    jobs, calls = run({"keep": keep}, {"answer": answer})
+    assert (jobs[1].state, calls) == (state, [1, 1])
+
+
+def test_what_native_code_says_in_a_full_process_costs_no_attempt(run):
+    jobs, calls = run({"keep": 2500}, {"answer": "native"})
+    assert (jobs[1].attempt, calls) == (1, [1, 2])
+
+
+@pytest.mark.parametrize(
+    "cause",
+    [
+        MemoryError(),
+        OSError(errno.ENOMEM, os.strerror(errno.ENOMEM)),
+        RuntimeError("can't start new thread"),
+        ImportError("libm.so: failed to map segment from shared object"),
+    ],
+    ids=repr,
+)
+def test_an_allocation_that_python_reports_counts_under_any_outcome(cause):
+    snooze = Snooze("1 hour")
+    snooze.__context__ = ExceptionGroup("several", [KeyError(), cause])
+    assert has_exhausted(snooze, 1 << 60, trusts_text=False)
+    snooze.__context__ = ConnectionError(f"the service answered {cause!r}")
+    assert not has_exhausted(snooze, 0, trusts_text=True)
 
 
 def test_other_signs_of_a_failed_allocation():

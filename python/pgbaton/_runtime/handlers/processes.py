@@ -35,6 +35,7 @@ from pgbaton._runtime.outcomes import (
 )
 from pgbaton._runtime.system.memory import (
     address_space,
+    has_exhausted,
     is_out_of_memory,
     peak_address_space,
     resident_memory,
@@ -57,6 +58,8 @@ class Child:
         """It has run no job yet."""
         self.is_exhausted = False
         """Its job ran out of memory, or it died, which is how native code and the kernel say so."""
+        self.may_be_exhausted = False
+        """Its job's error speaks of memory, which may be another system's."""
         self._size = self._growth = 0
         self._process = CONTEXT.Process(target=serve, args=(theirs, lifeline), daemon=True)
         with _stop_signals_blocked():
@@ -73,8 +76,8 @@ class Child:
                 what, values = self._pipe.recv()
                 if what == "outcome":
                     return unpacked(*values)
-                if what == "exhausted":
-                    self.is_exhausted = True
+                if what == "memory":
+                    self.may_be_exhausted, self.is_exhausted = True, values
                 else:
                     run.note_progress(values)
         except (EOFError, OSError):
@@ -215,7 +218,7 @@ class Processes:
 
     def _is_spent(self, child: Child, handler: Handler, outcome: Outcome) -> bool:
         """Whether its memory is a reason to give it no further job."""
-        if child.is_exhausted:
+        if child.is_exhausted or child.may_be_exhausted:
             return True
         limit = handler.memory_limit
         if limit is not None and is_unexplained(outcome) and address_space(child.pid) > limit / 2:
@@ -373,9 +376,11 @@ def _outcome(run: ReportingRun) -> Outcome:
         with _memory_limit(handler.memory_limit):
             result = handler.function(job)
     except BaseException as error:
+        outcome, limit = of_error(error, handler.rules), handler.memory_limit
         if is_out_of_memory(error):
-            run.tell("exhausted")
-        return of_error(error, handler.rules)
+            trusts_text = is_unexplained(outcome)  # no text overrules what the handler asked for
+            run.tell("memory", limit is not None and has_exhausted(error, limit, trusts_text))
+        return outcome
     return of_result(result)
 
 
