@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from functools import cached_property, lru_cache
 from struct import Struct
 from typing import Any
-from weakref import WeakSet
+from weakref import WeakKeyDictionary
 
 from psycopg.abc import Buffer
 from psycopg.adapt import AdaptersMap, Dumper, Loader, PyFormat
@@ -34,8 +34,11 @@ Required = Mapping[str, Argument]
 OLDEST_SUPPORTED = "0.2.0"
 """Clients accept this database, its development builds and all later ones, which only add."""
 
-CHECKED: WeakSet[object] = WeakSet()
-"""Driver connections whose server version was checked, so that a new client need not ask again."""
+FIXED_COLUMNS_SINCE = "0.5.0"
+"""From this database on, no upgrade changes the columns of a result."""
+
+VERSIONS: WeakKeyDictionary[object, str] = WeakKeyDictionary()
+"""The version found over each driver connection, so that a new client need not ask again."""
 
 
 class JsonbLoader(Loader):
@@ -144,6 +147,12 @@ def check_version(theirs: str) -> None:
             f"the database has pgbaton {theirs}, which this package, {install.version()},"
             " does not work with: run `pgbaton upgrade` first"
         )
+
+
+@lru_cache
+def has_fixed_columns(theirs: str) -> bool:
+    """Whether a statement that was prepared on that version stays valid after an upgrade."""
+    return precedence(theirs) >= precedence(FIXED_COLUMNS_SINCE)
 
 
 def require_version(theirs: str, oldest: str) -> None:

@@ -165,7 +165,7 @@ class Caller:
         self._pool = pool
         self._encoder = Encoder(encode)
         self._closed = False
-        self._is_checked = False
+        self._server_version: str | None = None
         self._notices: set[str | None] = set()
         self._pid = os.getpid()
 
@@ -212,12 +212,14 @@ class Caller:
                 async with self._pool.connection() as connection:
                     if is_pooled and await was_dropped(connection):
                         continue  # the pool discards it
-                    if not self._is_checked:
-                        await _check_once(connection)
-                        self._is_checked = True
+                    if self._server_version is None:
+                        self._server_version = await _checked_version(connection)
                     arguments = {**required, **given}
                     if isinstance(connection, DriverAdapter):
                         return await connection.call(function, arguments, kind)
+                    # The server refuses a prepared statement whose result has gained a column,
+                    # and in autocommit mode psycopg would keep sending it.
+                    may_prepare = kind is None or calls.has_fixed_columns(self._server_version)
                     try:
                         with (
                             notices.logged_once(connection, self._notices)
@@ -225,7 +227,7 @@ class Caller:
                             else nullcontext()
                         ):
                             return await _execute(
-                                connection, function, arguments, self._jsonb_loader
+                                connection, function, arguments, self._jsonb_loader, may_prepare
                             )
                     except psycopg.errors.ReadOnlySqlTransaction:
                         if is_pooled:
@@ -279,13 +281,15 @@ async def _execute(
     function: str,
     given: Required,
     jsonb_loader: type[Loader] = calls.JsonbLoader,
+    may_prepare: bool = True,
 ) -> tuple[list[str], Rows]:
     statement = calls.statement(function, tuple(given))
     try:
         if isinstance(connection, AsyncWatchedConnection) and function == "report_and_claim":
             return await _execute_claim(connection, statement, given, jsonb_loader)
         async with _cursor(connection, jsonb_loader) as cursor:
-            await cursor.execute(statement, given, binary=True)
+            prepare = None if may_prepare else False  # None leaves it to the connection
+            await cursor.execute(statement, given, binary=True, prepare=prepare)
             rows = await cursor.fetchall()  # first, because in a pipeline this waits for the result
             return calls.column_names(cursor.pgresult), rows
     except psycopg.Error as error:
@@ -320,17 +324,18 @@ def _cursor(
     return cursor
 
 
-async def _check_once(connection: psycopg.AsyncConnection[Any] | DriverAdapter) -> None:
-    """Compares versions, unless another client did so over this connection."""
+async def _checked_version(connection: psycopg.AsyncConnection[Any] | DriverAdapter) -> str:
+    """The database's version, asked for once on each connection. Raises IncompatibleServer."""
     if isinstance(connection, DriverAdapter):
         driver = await connection.driver()
     elif connection.info.encoding == "ascii":
         raise ValueError("the connection has the client_encoding SQL_ASCII: set it to UTF8")
     else:
         driver = connection
-    if driver not in calls.CHECKED:
-        calls.check_version(await _version(connection))
-        calls.CHECKED.add(driver)
+    if (version := calls.VERSIONS.get(driver)) is None:
+        calls.check_version(version := await _version(connection))
+        calls.VERSIONS[driver] = version
+    return version
 
 
 async def _version(connection: psycopg.AsyncConnection[Any] | DriverAdapter) -> str:

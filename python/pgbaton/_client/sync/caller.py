@@ -166,7 +166,7 @@ class Caller:
         self._pool = pool
         self._encoder = Encoder(encode)
         self._closed = False
-        self._is_checked = False
+        self._server_version: str | None = None
         self._notices: set[str | None] = set()
         self._pid = os.getpid()
 
@@ -211,19 +211,23 @@ class Caller:
                 with self._pool.connection() as connection:
                     if is_pooled and was_dropped(connection):
                         continue  # the pool discards it
-                    if not self._is_checked:
-                        _check_once(connection)
-                        self._is_checked = True
+                    if self._server_version is None:
+                        self._server_version = _checked_version(connection)
                     arguments = {**required, **given}
                     if isinstance(connection, DriverAdapter):
                         return connection.call(function, arguments, kind)
+                    # The server refuses a prepared statement whose result has gained a column,
+                    # and in autocommit mode psycopg would keep sending it.
+                    may_prepare = kind is None or calls.has_fixed_columns(self._server_version)
                     try:
                         with (
                             notices.logged_once(connection, self._notices)
                             if function in notices.CALLS
                             else nullcontext()
                         ):
-                            return _execute(connection, function, arguments, self._jsonb_loader)
+                            return _execute(
+                                connection, function, arguments, self._jsonb_loader, may_prepare
+                            )
                     except psycopg.errors.ReadOnlySqlTransaction:
                         if is_pooled:
                             connection.close()  # the pool replaces it
@@ -276,13 +280,15 @@ def _execute(
     function: str,
     given: Required,
     jsonb_loader: type[Loader] = calls.JsonbLoader,
+    may_prepare: bool = True,
 ) -> tuple[list[str], Rows]:
     statement = calls.statement(function, tuple(given))
     try:
         if isinstance(connection, WatchedConnection) and function == "report_and_claim":
             return _execute_claim(connection, statement, given, jsonb_loader)
         with _cursor(connection, jsonb_loader) as cursor:
-            cursor.execute(statement, given, binary=True)
+            prepare = None if may_prepare else False  # None leaves it to the connection
+            cursor.execute(statement, given, binary=True, prepare=prepare)
             rows = cursor.fetchall()  # first, because in a pipeline this waits for the result
             return calls.column_names(cursor.pgresult), rows
     except psycopg.Error as error:
@@ -315,17 +321,18 @@ def _cursor(connection: psycopg.Connection[Any], jsonb_loader: type[Loader]) -> 
     return cursor
 
 
-def _check_once(connection: psycopg.Connection[Any] | DriverAdapter) -> None:
-    """Compares versions, unless another client did so over this connection."""
+def _checked_version(connection: psycopg.Connection[Any] | DriverAdapter) -> str:
+    """The database's version, asked for once on each connection. Raises IncompatibleServer."""
     if isinstance(connection, DriverAdapter):
         driver = connection.driver()
     elif connection.info.encoding == "ascii":
         raise ValueError("the connection has the client_encoding SQL_ASCII: set it to UTF8")
     else:
         driver = connection
-    if driver not in calls.CHECKED:
-        calls.check_version(_version(connection))
-        calls.CHECKED.add(driver)
+    if (version := calls.VERSIONS.get(driver)) is None:
+        calls.check_version(version := _version(connection))
+        calls.VERSIONS[driver] = version
+    return version
 
 
 def _version(connection: psycopg.Connection[Any] | DriverAdapter) -> str:
