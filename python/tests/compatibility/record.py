@@ -18,6 +18,7 @@ RECORDED = Path(__file__).parent / "recorded"
 COMMAND = "PYTHONPATH=python/tests .venv/bin/python -m compatibility"
 HEADER = f"# Do not edit. To record additions: {COMMAND}"
 MEMBER = re.compile(r"(?:#(\d+) )?(.+?)(!)?(?: :: (.+?))?(?: = (.*))?")
+SQL_RESULT = re.compile(r"\w+\(\) columns|relation \w+|type pgbaton\.\w+")
 WIDTH = 120
 
 
@@ -72,9 +73,10 @@ def update(file: Path, current: Surface) -> list[str]:
     return added
 
 
-def additions(recorded: Surface, current: Surface) -> list[str]:
+def additions(recorded: Surface, current: Surface, may_gain_columns: bool = False) -> list[str]:
     """Lists the compatible differences. Raises BreakingChange if there are others."""
-    if broken := sorted(_breaks(recorded, current)):
+    new_columns = [] if may_gain_columns else _new_columns(recorded, current)
+    if broken := sorted([*_breaks(recorded, current), *new_columns]):
         raise BreakingChange("\n".join(["These changes break existing programs:", *broken]))
     members = [f"{e}: {m}" for e, old in recorded.items() for m in current[e] - old]
     return sorted([*(current.keys() - recorded.keys()), *members])
@@ -92,6 +94,15 @@ def _breaks(recorded: Surface, current: Surface) -> Iterator[str]:
             elif not _is_compatible(old, new):
                 yield f"{entry}: {old} became {new}"
         yield from (f"{entry}: {n} is new and required" for n, m in remaining.items() if m.required)
+
+
+def _new_columns(recorded: Surface, current: Surface) -> Iterator[str]:
+    """The server refuses a prepared `select *` once its result has another column."""
+    for entry in filter(SQL_RESULT.fullmatch, recorded.keys() & current.keys()):
+        known = {member.name for member in recorded[entry]}
+        for member in current[entry]:
+            if member.position and member.name not in known:
+                yield f"{entry}: {member.name} is a new column; return it from a new function"
 
 
 def _is_compatible(old: Member, new: Member) -> bool:

@@ -99,6 +99,24 @@ def test_sql_changes_are_detected(file, conn):
     assert_breaks(file, grown, sql(conn), *breaks.values())
 
 
+def test_a_new_column_of_a_public_result_is_refused(file, conn):
+    table = "create function pgbaton.listed() returns table ({}) language sql as 'select {}'"
+    conn.execute(table.format("a int", "1"))
+    conn.execute("create view pgbaton.shown as select 1 as a")
+    conn.execute("grant select on pgbaton.shown to pgbaton_monitor")
+    before = sql(conn)
+    conn.execute("alter type pgbaton.job_state add value 'lost'")
+    assert_adds(file, before, sql(conn))
+    conn.execute("drop function pgbaton.listed")
+    breaks = {
+        table.format("a int, b int", "1, 2"): "listed() columns: b is a new column",
+        "create or replace view pgbaton.shown as select 1 as a, 2 as b": "shown: b is a new column",
+        "alter type pgbaton.job_info add attribute b int": "job_info: b is a new column",
+    }
+    conn.execute(";".join(breaks))
+    assert_breaks(file, before, sql(conn), *breaks.values())
+
+
 def test_cli_breaks_are_detected(file):
     command = typer.main.get_command(app)
     before = commands("pgbaton", command)
