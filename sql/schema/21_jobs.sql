@@ -228,7 +228,7 @@ create type pgbaton.enqueue_request as (
 comment on type pgbaton.enqueue_request is
 'Internal: one job to enqueue. It has the parameters of enqueue_job in their order, after_ordinals of enqueue_jobs, and
 three fields that validation derives: lane_id, due_at (run_at, or infinity if the job has dependencies) and the options
-to store. A new field goes after these.';
+to store. It gains no field, since a call that waits for an upgrade builds it by position.';
 
 create type pgbaton.enqueue_outcome as (
     ordinal integer,

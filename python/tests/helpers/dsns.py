@@ -16,3 +16,10 @@ def url(dsn: str, driver: str = "") -> str:
     if address.get("host", "/").startswith("/"):
         return f"{start}/{dbname}?{urlencode(address)}"
     return f"{start}{':'.join(address.values())}/{dbname}"
+
+
+def jdbc_url(dsn: str, **more: str) -> str:
+    given = conninfo_to_dict(dsn)
+    who = {"user": given["user"], "password": given.get("password", "")}
+    address = f"jdbc:postgresql://{given['host']}:{given['port']}/{given['dbname']}"
+    return f"{address}?{urlencode({**who, **more})}"

@@ -12,10 +12,11 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote, urlencode
+from urllib.parse import quote
 
 import psycopg
 import pytest
+from dsns import jdbc_url
 from prerequisites import require
 from psql_pages import comparable, run, steps
 from psycopg.conninfo import conninfo_to_dict
@@ -56,13 +57,6 @@ def node_url(dsn: str) -> str:
     given = conninfo_to_dict(dsn)
     user = f"{quote(given['user'])}:{quote(given.get('password', ''))}"
     return f"postgresql://{user}@{given['host']}:{given['port']}/{given['dbname']}"
-
-
-def jdbc_url(dsn: str, **more: str) -> str:
-    given = conninfo_to_dict(dsn)
-    who = {"user": given["user"], "password": given.get("password", "")}
-    address = f"jdbc:postgresql://{given['host']}:{given['port']}/{given['dbname']}"
-    return f"{address}?{urlencode({**who, **more})}"
 
 
 @pytest.fixture(scope="module", params=["node", "java"])

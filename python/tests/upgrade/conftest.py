@@ -21,7 +21,7 @@ def extension_server() -> Iterator[ExtensionServer]:
     assert bindir, "needs PostgreSQL 18, which can load an extension from any folder"
     folder = Path(tempfile.mkdtemp(prefix="/tmp/pgbaton-extension-"))
     folder.chmod(0o755)
-    settings = {"extension_control_path": f"$system:{folder}"}
+    settings = {"extension_control_path": f"$system:{folder}", "max_connections": "300"}
     try:
         with embedded.temporary_server(bindir, settings) as server:
             yield ExtensionServer(server, folder)

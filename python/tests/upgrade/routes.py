@@ -39,12 +39,12 @@ class ExtensionServer:
         shutil.copytree(scripts, self.folder / "extension")
         (self.folder / "extension").chmod(0o755)
 
-    def database(self, name: str) -> str:
+    def database(self, name: str, tcp: bool = False) -> str:
         """A new database; one of that name is dropped first."""
         self.drop(name)
         with psycopg.connect(self.server.dsn(), autocommit=True) as conn:
             conn.execute(f'create database "{name}"'.encode())
-        return self.server.dsn(dbname=name)
+        return self.server.dsn(dbname=name, tcp=tcp)
 
     def drop(self, name: str) -> None:
         with psycopg.connect(self.server.dsn(), autocommit=True) as conn:
@@ -65,9 +65,9 @@ class Upgrade:
     def new(self) -> str:
         return _assemble.version(self.tree)
 
-    def install(self, version: str, name: str) -> str:
+    def install(self, version: str, name: str, tcp: bool = False) -> str:
         """A new database with this version in it; returns its DSN."""
-        dsn = self.server.database(name)
+        dsn = self.server.database(name, tcp)
         self.put(version, dsn)
         return dsn
 
