@@ -11,15 +11,21 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 
-def read(file: Path) -> list[str]:
-    """Returns the entries. Raises ValueError for a group without a reason."""
-    entries: list[str] = []
+def groups(file: Path) -> list[tuple[str, list[str]]]:
+    """Each reason, in one line, with its entries. Raises ValueError for a group without one."""
+    found = []
     for group in file.read_text("utf-8").strip().split("\n\n"):
         lines = group.strip().splitlines()
         if not lines[0].startswith("#"):
             raise ValueError(f"{file.name}: no reason for {lines[0]}")
-        entries += [line for line in lines if not line.startswith("#")]
-    return entries
+        reason = " ".join(line[1:].strip() for line in lines if line.startswith("#"))
+        found.append((reason, [line for line in lines if not line.startswith("#")]))
+    return found
+
+
+def read(file: Path) -> list[str]:
+    """The entries of all groups."""
+    return [entry for _, entries in groups(file) for entry in entries]
 
 
 def matches(entries: Iterable[str], name: str) -> bool:

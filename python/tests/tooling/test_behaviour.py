@@ -6,8 +6,11 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import behaviour
+import behaviour_reasons
+import path_list
 import pytest
 from behaviour_sample import BUDGET, CASES_OF_AN_EDITED_TEST, SLOW, draw
+from compatibility.history import show
 from prerequisites import require
 from unchanged import Change, changes
 
@@ -30,6 +33,33 @@ def test_all_but_the_exceptions_are_selected(entries, selected):
 def test_an_exception_must_name_a_test(entry):
     with pytest.raises(ValueError, match=f"{entry} names no test"):
         behaviour.select(FILES, [entry])
+
+
+def test_each_exception_is_no_behaviour_or_a_corrected_wrong_result():
+    reasons = [reason for reason, entries in path_list.groups(behaviour.EXCEPTIONS) if entries]
+    assert reasons
+    behaviour_reasons.check(reasons, lambda page: show(behaviour.BASELINE, page))
+
+
+MANUAL = {"docs/keys.md": "The jobs of a key\n  run in order. Others do not."}
+CORRECTED = 'Corrected: a retry lost its place. Broke docs/keys.md: "{}"'
+
+
+@pytest.mark.parametrize(
+    ("reason", "error"),
+    [
+        ("They expect the old default, which was inconvenient.", "is not admitted"),
+        ("Corrected: a retry lost its place.", "is not admitted"),
+        (CORRECTED.format("The"), "is not admitted"),
+        (CORRECTED.format("The jobs of a queue run in order."), "does not say"),
+        ("Tooling: a second group of this kind.", "is not admitted"),
+    ],
+)
+def test_any_other_reason_is_refused(reason, error):
+    admitted = ["Tooling: not the product.", CORRECTED.format("The jobs of a key run in order.")]
+    behaviour_reasons.check(admitted, MANUAL.get)
+    with pytest.raises(ValueError, match=error):
+        behaviour_reasons.check([*admitted, reason], MANUAL.get)
 
 
 SOURCES = {
