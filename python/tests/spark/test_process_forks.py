@@ -3,6 +3,7 @@
 import logging
 import logging.handlers
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -11,6 +12,7 @@ import time
 import traceback
 from datetime import timedelta
 from importlib import import_module
+from pathlib import Path
 from types import SimpleNamespace
 
 import psutil
@@ -19,6 +21,7 @@ from drivers import until
 from test_process_tasks import call, client, end_spark_worker, logged  # noqa: F401
 
 from pgbaton.spark._work.child import fork_server
+from pgbaton.spark._work.shared import shipping
 from pgbaton.spark._work.shared.log_setup import LogSetup
 from pgbaton.spark._work.shared.shipping import TaskState
 from pgbaton.spark._work.task import forks, worker_process
@@ -163,6 +166,78 @@ def test_programs_do_not_pile_up_while_workers_follow_each_other_quickly(monkeyp
         programs.adopt(now)
         programs.step(ends_all=False)
     assert running == {96, 97, 98, 99}
+
+
+def test_a_program_outlives_its_python_worker_and_other_programs_but_not_the_daemon(
+    run, monkeypatch
+):
+    def start(seconds):
+        return run(lambda job: subprocess.Popen(["sleep", seconds]).pid)
+
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as daemon:
+        monkeypatch.setattr(TaskState, "capture", lambda _: TaskState({}, "", daemon=daemon.pid))
+        proxy, leaked = start("600"), start("601")
+        last = start("601")
+        (server := forks._servers.pop()).requests.close()
+        until(lambda: not is_running(leaked))
+        assert [is_running(proxy), is_running(last), server.process.poll()] == [True, True, None]
+        daemon.kill()  # and is a zombie until the block ends
+        until(lambda: not (is_running(proxy) or is_running(last)))
+        server.process.wait()
+
+
+def test_programs_with_ever_new_arguments_do_not_pile_up(monkeypatch):
+    def send(group, number):
+        if number == signal.SIGTERM:
+            del running[group]
+        return group in running
+
+    now, running = 0, {}
+    programs = fork_server.Programs(lambda: running)
+    monkeypatch.setattr(fork_server, "_signal", send)
+    monkeypatch.setattr(fork_server, "time", SimpleNamespace(monotonic=lambda: now))
+    for now in range(0, 200, 10):
+        programs.step(ends_all=False)
+        running[now] = {f"browser --port {now}"}
+        programs.adopt(now)
+    assert list(running) == [0, 10, 20, 180, 190]
+
+
+@pytest.mark.parametrize("is_orphan", [False, True])
+def test_the_daemon_is_the_parent_unless_that_has_adopted_the_task(monkeypatch, is_orphan):
+    monkeypatch.setattr(os, "getpgid", lambda pid: os.getpgrp() + is_orphan)
+    assert shipping._daemon() == (0 if is_orphan else os.getppid())
+
+
+@pytest.mark.parametrize("is_kept", [False, True], ids=["new process", "kept process"])
+def test_workers_follow_a_working_folder_that_is_deleted(run, tmp_path, monkeypatch, is_kept):
+    def read(job):
+        if is_kept and not hasattr(sys, "marks"):
+            sys.marks = threading.Thread(target=wait_for_end, daemon=False).start()
+        return os.getpid(), Path("model").exists() and Path("model").read_text(), str(Path.cwd())
+
+    def wait_for_end():
+        while not (tmp_path / "end").exists():
+            time.sleep(0.05)
+
+    def run_with(model):
+        shutil.rmtree(folder)
+        if model:
+            folder.mkdir()
+            (folder / "model").write_text(model)
+        return run(read, shutdown_timeout=timedelta(seconds=1))
+
+    (folder := tmp_path / "session").mkdir()
+    monkeypatch.chdir(folder)
+    monkeypatch.setenv("PYTHONPATH", "relative")
+    monkeypatch.setattr(TaskState, "capture", lambda _: TaskState({}, str(folder)))
+    try:
+        results = [run_with(model) for model in ("first", "second", False)]
+    finally:
+        (tmp_path / "end").touch()
+    pids, models, folders = zip(*results, strict=True)
+    assert (models, folders) == (("first", "second", False), (str(folder), str(folder), "/"))
+    assert len(set(pids)) == (1 if is_kept else 3)
 
 
 @pytest.fixture

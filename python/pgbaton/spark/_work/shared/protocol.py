@@ -51,10 +51,10 @@ Message = Exit | Notice | Lifespan | dict[int, Any] | Literal["busy", "idle", "k
 """From the child. A dict has additions to accumulators."""
 
 
-def command(module: str, descriptors: Sequence[int], path: Sequence[str]) -> list[str]:
-    """Calls `main` of a module of child/ with these descriptors, and with this module path."""
+def command(module: str, numbers: Sequence[int], path: Sequence[str]) -> list[str]:
+    """Calls `main` of a module of child/ with these numbers, and with this module path."""
     program = (
         "import sys; sys.path[:] = sys.argv[1:]; del sys.argv[1:];"
-        f" from pgbaton.spark._work.child.{module} import main; main(*{list(descriptors)})"
+        f" from pgbaton.spark._work.child.{module} import main; main(*{list(numbers)})"
     )
     return [sys.executable, "-c", program, *path]

@@ -7,12 +7,15 @@ from __future__ import annotations
 
 import dataclasses
 import io
+import os
 import pickle
 import sys
 import threading
+from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass, replace
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 import pyspark
@@ -146,17 +149,40 @@ class TaskState:
     context: dict[str, Any]
     files: str
     logging: LogSetup | None = None
+    daemon: int = 0
+    """The process that starts the executor's Python workers; 0 if it is gone."""
 
     @classmethod
     def capture(cls, partition_id: int) -> TaskState:
         """Each task is a Spark job of its own, in which Spark's partition id is always 0."""
         context = vars(TaskContext.get()) | {"_partitionId": partition_id}
-        return cls(context, pyspark.SparkFiles.getRootDirectory(), LogSetup.capture())
+        return cls(context, pyspark.SparkFiles.getRootDirectory(), LogSetup.capture(), _daemon())
+
+    def working_folder(self) -> Path:
+        """That of this process, unless it was deleted.
+
+        Spark deletes the folder of an idle Connect session under its Python workers, and makes a
+        new one for the files of the next task.
+        """
+        with suppress(OSError):
+            return Path.cwd()
+        files = Path(self.files)
+        return files if files.is_absolute() and files.is_dir() else Path(os.sep)
 
     def restore(self) -> None:
+        with suppress(OSError):  # a process that was kept may have outlived its folder
+            os.chdir(self.working_folder())
         vars(TaskContext._getOrCreate()).update(self.context)
         pyspark.SparkFiles._root_directory = self.files
         pyspark.SparkFiles._is_running_on_worker = True
+
+
+def _daemon() -> int:
+    """Spark's daemon, or without one the JVM. What adopts an orphan is in another process group."""
+    with suppress(OSError):
+        if os.getpgid(parent := os.getppid()) == os.getpgrp():
+            return parent
+    return 0
 
 
 class Accumulators:

@@ -13,10 +13,11 @@ from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 
 from pgbaton.spark._work.shared.protocol import command
+from pgbaton.spark._work.shared.shipping import TaskState
 from pgbaton.spark._work.task.log_relay import LogRelay
 
 _servers: list[ForkServer] = []
-"""The last one is in use. All end with this process."""
+"""The last one is in use. All end with this process, unless they have programs to end."""
 
 
 class ForkedProcess:
@@ -54,23 +55,24 @@ class ForkedProcess:
 class ForkServer:
     """An interpreter that has imported pgbaton and PySpark, and none of the user's modules."""
 
-    def __init__(self, setting: object) -> None:
+    def __init__(self, setting: object, folder: Path, daemon: int) -> None:
         self.setting = setting
         self.requests, theirs = socket.socketpair()
         with theirs:
             self.process = subprocess.Popen(
-                command("fork_server", [theirs.fileno()], module_path()),
+                command("fork_server", [theirs.fileno(), daemon], module_path()),
                 stdin=subprocess.DEVNULL,
                 pass_fds=[theirs.fileno()],
+                cwd=folder,
                 env=_environment(),
                 # Spark signals its whole process group, which would cut running jobs short.
                 start_new_session=True,
             )
 
 
-def fork() -> tuple[ForkedProcess, Connection]:
+def fork(task: TaskState) -> tuple[ForkedProcess, Connection]:
     """A new worker process, and the pipe to it."""
-    server = _server()
+    server = _server(task)
     pairs = [Pipe(duplex=False), Pipe(), Pipe(duplex=False)]
     socket.send_fds(server.requests, [b"f"], [theirs.fileno() for _, theirs in pairs])
     for _, theirs in pairs:
@@ -98,10 +100,11 @@ def _end_servers() -> None:
             server.process.wait(1)
 
 
-def _server() -> ForkServer:
+def _server(task: TaskState) -> ForkServer:
     """A new one if a new interpreter would differ from the forks of the last."""
-    files = [os.fstat(descriptor).st_ino for descriptor in (1, 2)]
-    setting = (list(module_path()), _environment(), Path.cwd(), _memory_limit(), files)
+    folder = task.working_folder()  # by its inode too, since Spark may have made it again
+    files = [each.st_ino for each in (os.fstat(1), os.fstat(2), folder.stat())]
+    setting = (list(module_path()), _environment(), folder, _memory_limit(), files, task.daemon)
     for server in list(_servers):
         has_ended = server.process.poll() is not None
         if has_ended or server.setting != setting:
@@ -110,7 +113,7 @@ def _server() -> ForkServer:
         if has_ended:
             _servers.remove(server)
     if not _servers or _servers[-1].setting is None:
-        _servers.append(ForkServer(setting))
+        _servers.append(ForkServer(setting, folder, task.daemon))
     return _servers[-1]
 
 

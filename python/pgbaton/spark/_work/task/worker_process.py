@@ -47,7 +47,7 @@ class WorkerProcess:
             self._process, self.pipe = _kept.pop()
             self.send(module_path())
         else:
-            self._process, self.pipe = fork()
+            self._process, self.pipe = fork(assignment.task)
         self.send(assignment)
 
     @property
