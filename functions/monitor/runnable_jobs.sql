@@ -1,8 +1,8 @@
 -- The number for autoscalers: for each queue (or the named one), the jobs that are running plus those that could start
 -- now if there were enough workers. Jobs that a key, a parent, a delay, a pause or a limit holds do not count. Workers
 -- may call it too, for the queues that they may work on.
--- most: caps the jobs that could start in each queue, at 1 to 1,000,000. Reads that many claimable and delayed jobs,
--- one job of each lane that has any, and all leased jobs.
+-- most: caps the jobs that could start in each queue, at 1 to 1,000,000. Reads about that many claimable and due
+-- jobs, the tenants whose turns come before those jobs, and all leased jobs.
 -- Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.runnable_jobs(queue text default null, most integer default 1000)
 returns setof pgbaton.runnable_count
@@ -14,6 +14,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+    v_now constant timestamptz := pgbaton._now();
     v_worked constant integer[] := pgbaton._allowed_queues('work');
     v_monitored constant integer[] := pgbaton._allowed_queues('monitor');
     v_queue_ids integer[];
@@ -30,7 +31,8 @@ begin
     return query
     select
         q.name,
-        coalesce(((select pgbaton._running_by_queue()) -> q.id::text)::bigint, 0) + pgbaton._startable_jobs(q, most)
+        coalesce(((select pgbaton._running_by_queue()) -> q.id::text)::bigint, 0)
+        + pgbaton._count_startable(q, most, case when q.has_tenants then (select pgbaton._running_by_tenant(v_now)) end)
     from pgbaton.queue as q
     where v_queue_ids is null or q.id = any (v_queue_ids)
     order by q.name;

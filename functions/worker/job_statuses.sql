@@ -22,25 +22,40 @@ as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_allowed constant integer[] := pgbaton._allowed_queues('work');
+    v_ids bigint[];
+    v_spans pgbaton.span[];
     v_span pgbaton.span;
+    v_job record;
     v_until timestamptz;
-    v_last_until timestamptz;
 begin
     perform pgbaton._check_ids(job_ids);
     foreach job_id in array job_ids loop
         v_span := pgbaton._live_span(job_id);
         continue when v_span.lo is null or v_span.queue_id <> all (v_allowed);
+        v_ids := array_append(v_ids, job_id);
+        v_spans := array_append(v_spans, v_span);
+    end loop;
+    for v_job in
+        select
+            h.ordinal, array_agg(h.hold order by h.rank) as holds, min(h.since) filter (where h.rank = 1) as since,
+            min(h.until) filter (where h.rank = 1) as until, max(h.until) as last_until
+        from pgbaton._holds_of_jobs(v_ids, v_spans, v_now) as h
+        group by h.ordinal
+        order by h.ordinal
+    loop
+        job_id := v_ids[v_job.ordinal];
+        v_span := v_spans[v_job.ordinal];
+        holds := v_job.holds;
+        held_since := v_job.since;
+        v_until := v_job.until;
         select l.job_type, l.tags into job_type, job_tags from pgbaton.lane as l where l.id = v_span.lane_id;
-        select array_agg(h.hold), (array_agg(h.since))[1], (array_agg(h.until))[1], max(h.until)
-        into holds, held_since, v_until, v_last_until
-        from pgbaton._job_holds(job_id, v_span, v_now) as h;
         select k.status into status from pgbaton._hold_kinds() as k
         where k.hold = holds[1];
         if status like '% limit' and 'tenant pause' = any (holds) then
             status := 'delayed';
         end if;
         if holds[1] not in ('backoff', 'snooze', 'delay') and status in ('delayed', 'rate limit') then
-            v_until := v_last_until;
+            v_until := v_job.last_until;
         end if;
         wait := case when isfinite(v_until) then greatest(v_until, v_now) - v_now end;
         worker_id := case when status = 'running' then v_span.worker_id end;

@@ -8,30 +8,34 @@ declare
     v_configured constant interval := pgbaton._longest_wait();
     v_max_wait constant interval := coalesce(v_configured, '15 minutes');
     v_grace constant interval := least(v_max_wait, '1 minute');
+    v_queue_ids constant integer[] := array(
+        select q.id from pgbaton.queue as q where not q.is_paused and (queue_ids is null or q.id = any (queue_ids))
+    );
     v_waits record;
     v_advice text;
 begin
+    with lanes as materialized (
+        select l.queue_id, l.lane_id, at - l.since as wait
+        from pgbaton._waits_of_lanes(v_queue_ids, at, at - v_grace) as l
+        where l.list_until is null
+    ), queues as materialized (select l.queue_id as id, max(l.wait) as wait from lanes as l group by l.queue_id)
     select
-        max(f.wait) filter (where not f.has_worker) as unattended,
+        max(f.wait) filter (where f.is_unattended) as unattended,
         array_agg(format('"%s" since %s', f.name, at - f.wait) order by f.wait desc, f.name)
-        filter (where not f.has_worker and f.wait > v_grace) as unattended_names,
+        filter (where f.is_unattended) as unattended_names,
         max(f.wait) as longest,
         array_agg(format('"%s" since %s', f.name, at - f.wait) order by f.wait desc, f.name)
         filter (where f.wait > v_max_wait) as late_names,
-        array_agg(f.queue order by f.wait desc, f.name) filter (where f.wait > v_max_wait) as late_queues
+        array(select l.lane_id from lanes as l where l.wait > v_max_wait order by l.wait desc) as late_lane_ids
     into v_waits
     from (
-        select
-            q as queue, q.name, w.wait, case when w.wait > v_grace then pgbaton._has_worker(q, at) end as has_worker
-        from pgbaton.queue as q
-        cross join lateral (
-            select at - min(l.since) as wait from pgbaton._lane_waits(q, at, at - v_grace) as l
-            where l.list_until is null
-        ) as w
-        where not q.is_paused and (_health_of_backlog.queue_ids is null or q.id = any (_health_of_backlog.queue_ids))
+        select (select n.name from pgbaton.queue as n where n.id = q.id) as name, q.wait, q.id in (
+            select u.id
+            from pgbaton._unattended_queues(array(select n.id from queues as n where n.wait > v_grace), at) as u (id)
+        ) as is_unattended
+        from queues as q
         offset 0
-    ) as f
-    where f.wait is not null;
+    ) as f;
 
     check_name := 'queues without workers';
     is_warn := coalesce(v_waits.unattended > v_grace, false);
@@ -48,8 +52,7 @@ begin
     select string_agg(format('In %s, %s', pgbaton._first_five(h.subjects), k.advice), ' ' order by h.hold) into v_advice
     from (
         select b.hold, array_agg(distinct b.subject) as subjects
-        from unnest(v_waits.late_queues) as q
-        cross join lateral pgbaton._backlog_holds(q, at, at - v_max_wait) as b
+        from pgbaton._holds_of_backlogs(v_waits.late_lane_ids, at) as b
         group by b.hold
     ) as h
     inner join pgbaton._hold_kinds() as k on k.hold = h.hold and k.advice is not null;

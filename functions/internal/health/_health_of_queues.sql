@@ -24,13 +24,14 @@ declare
             where not s.ready and s.state in ('pending', 'retry', 'unknown_retry', 'failed') and s.run_at is not null
         );
 begin
-    select count(*) into v_stale from pgbaton.worker as w
-    where pgbaton._is_silent(w.heartbeat_at, at) and exists (
-        select from pgbaton.held_span as s
-        where s.worker_id = w.worker_id
-            and (w.queue_ids = '{}' or s.queue_id = any (w.queue_ids))
-            and (_health_of_queues.queue_ids is null or s.queue_id = any (_health_of_queues.queue_ids))
-    );
+    select count(*) into v_stale
+    from (
+        select s.worker_id, array_agg(s.queue_id) as queue_ids from pgbaton.held_span as s
+        where _health_of_queues.queue_ids is null or s.queue_id = any (_health_of_queues.queue_ids)
+        group by s.worker_id
+    ) as h
+    cross join lateral (select n.* from pgbaton.worker as n where n.worker_id = h.worker_id offset 0) as w
+    where pgbaton._is_silent(w.heartbeat_at, at) and (w.queue_ids = '{}' or h.queue_ids && w.queue_ids);
     check_name := 'stale workers';
     is_warn := v_stale > 0;
     is_bad := false;

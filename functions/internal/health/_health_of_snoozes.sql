@@ -13,12 +13,11 @@ begin
         select
             format('key "%s" of queue "%s"', pgbaton._truncate_text(k.singleton_key, 100), q.name) as subject, k.since,
             format(' (job %s, snoozed %s times)', k.job_id, k.snoozes) as note
-        from (
-            select n.id, n.name from pgbaton.queue as n
+        from pgbaton._snoozed_holders(array(
+            select n.id from pgbaton.queue as n
             where n.policy = 'fifo' and (queue_ids is null or n.id = any (queue_ids))
-            offset 0
-        ) as q
-        cross join lateral pgbaton._snoozed_keys(q.id, at) as k
+        ), at) as k
+        cross join lateral (select n.name from pgbaton.queue as n where n.id = k.queue_id offset 0) as q
         union all
         select
             concat('tenant "' || nullif(t.tenant, '') || '" of ', format('queue "%s"', (q.queue).name)), t.since,

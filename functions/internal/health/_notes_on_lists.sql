@@ -5,16 +5,20 @@ returns table (queue text, hold text, detail text)
 language plpgsql volatile
 as $$
 begin
+    if not pgbaton._has_list_workers(at) then
+        return;
+    end if;
     return query
     select q.name, 'list', format(
         'Jobs of type "%s" have been waiting since %s for a list to fill. The max_wait of their handler ends at %s.',
         l.job_type, min(w.since), min(w.list_until)
     )
-    from pgbaton.queue as q
-    cross join lateral pgbaton._lane_waits(q, at, before) as w
+    from pgbaton._waits_of_lanes(array(
+        select n.id from pgbaton.queue as n where not n.is_paused and (queue_ids is null or n.id = any (queue_ids))
+    ), at, before) as w
+    cross join lateral (select n.name from pgbaton.queue as n where n.id = w.queue_id offset 0) as q
     cross join lateral (select n.job_type from pgbaton.lane as n where n.id = w.lane_id offset 0) as l
-    where not q.is_paused and (queue_ids is null or q.id = any (queue_ids)) and w.list_until is not null
-        and exists (select from pgbaton.worker as k where k.subscriptions @? '$[*].max_wait')
+    where w.list_until is not null
     group by q.name, l.job_type
     order by min(w.since), 1, l.job_type
     limit 5;

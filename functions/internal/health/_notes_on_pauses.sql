@@ -8,23 +8,8 @@ declare
     v_event_floor constant bigint := pgbaton._event_floor();
 begin
     return query
-    select (f.queue).name, case when f.tenant = '' then 'queue pause' else 'tenant pause' end, concat(
-        case when f.tenant = '' then 'The queue' else format('Tenant "%s"', f.tenant) end,
-        format(' is paused until %s, and has jobs that could run.', f.ends_at),
-        ' Job ' || pgbaton._pausing_job(f.queue, f.tenant) || ' asked for the pause.',
-        ' ' || pgbaton._why_own_limits((f.queue).id, f.tenant),
-        (
-            select ' After the pause, ' || k.advice from pgbaton._hold_kinds() as k
-            where k.lacks_worker and k.hold = f.worker_hold
-        ),
-        case
-            when f.tenant = '' then format(' Call pgbaton.resume_queue(%L)', (f.queue).name)
-            else format(' Call pgbaton.resume_tenant(%L, %s)', (f.queue).name, pgbaton._literal(f.tenant))
-        end,
-        ' to end the pause.'
-    )
-    from (
-        select q as queue, p.tenant, p.ends_at, pgbaton._worker_hold(l.lane, at) as worker_hold
+    with paused as materialized (
+        select q as queue, p.tenant, p.ends_at, l.lane_id
         from (
             select distinct n.queue_id, n.tenant, n.ends_at from pgbaton.timed_pause as n
             cross join lateral pgbaton._paused_until(n.queue_id, n.tenant, at) as e
@@ -35,25 +20,44 @@ begin
         ) as p
         cross join lateral (select n from pgbaton.queue as n where n.id = p.queue_id offset 0) as u (q)
         cross join lateral (
-            select (select n from pgbaton.lane as n where n.id = i.id) as lane
+            select i.id as lane_id
             from unnest(pgbaton._pause_lanes(p.queue_id, p.tenant)) as i (id)
             cross join lateral pgbaton._tenant_lane_head(i.id, v_event_floor) as h
             where h.head is not null
             limit 1
         ) as l
         limit 5
-    ) as f;
+    )
+    select (f.queue).name, case when f.tenant = '' then 'queue pause' else 'tenant pause' end, concat(
+        case when f.tenant = '' then 'The queue' else format('Tenant "%s"', f.tenant) end,
+        format(' is paused until %s, and has jobs that could run.', f.ends_at),
+        ' Job ' || pgbaton._pausing_job(f.queue, f.tenant) || ' asked for the pause.',
+        ' ' || pgbaton._why_own_limits((f.queue).id, f.tenant),
+        (
+            select ' After the pause, ' || k.advice from pgbaton._hold_kinds() as k
+            where k.lacks_worker and k.hold = w.hold
+        ),
+        case
+            when f.tenant = '' then format(' Call pgbaton.resume_queue(%L)', (f.queue).name)
+            else format(' Call pgbaton.resume_tenant(%L, %s)', (f.queue).name, pgbaton._literal(f.tenant))
+        end,
+        ' to end the pause.'
+    )
+    from paused as f
+    left join pgbaton._worker_holds(array(select n.lane_id from paused as n), null, at) as w on w.lane_id = f.lane_id
+    order by f.ends_at desc, (f.queue).id, f.tenant;
 
     return query
-    select (q.queue).name, h.hold, format('The queue is paused. After a resume, in %s, %s', min(h.subject), k.advice)
-    from (
-        select n from pgbaton.queue as n where n.is_paused and (queue_ids is null or n.id = any (queue_ids))
-        order by n.name
-        offset 0
-    ) as q (queue)
-    cross join lateral pgbaton._backlog_holds(q.queue, at, 'infinity') as h
+    select h.queue, h.hold, format('The queue is paused. After a resume, in %s, %s', min(h.subject), k.advice)
+    from pgbaton._holds_of_backlogs(array(
+        select w.lane_id from pgbaton._waits_of_lanes(array(
+            select n.id from pgbaton.queue as n where n.is_paused and (queue_ids is null or n.id = any (queue_ids))
+        ), at, 'infinity') as w
+        where w.list_until is null
+        order by w.since
+    ), at) as h
     inner join pgbaton._hold_kinds() as k on k.hold = h.hold and k.lacks_worker
-    group by (q.queue).name, h.hold, k.advice
+    group by h.queue, h.hold, k.advice
     order by 1, 2
     limit 5;
 end;

@@ -6,9 +6,8 @@ language plpgsql volatile
 as $$
 declare
     v_operated_ids constant integer[] := pgbaton._allowed_queues('operate');
-    v_worker_ids constant text[] := array(
-        select w.worker_id from pgbaton._live_workers(queue, job.job_type, pgbaton._now()) as w
-        where w.subscribes and w.tags <@ job.tags
+    v_takers constant jsonb := (
+        select w.takers from pgbaton._lane_workers(array[(pgbaton._live_span(job.id)).lane_id], pgbaton._now()) as w
     );
 begin
     return (
@@ -19,7 +18,8 @@ begin
         ), ' ' order by h.jobs desc, h.worker_id, h.queue_id)
         from (
             select s.worker_id, s.queue_id, sum(s.hi - s.lo + 1) as jobs from pgbaton.held_span as s
-            where s.worker_id = any (v_worker_ids) and (v_operated_ids is null or s.queue_id = any (v_operated_ids))
+            where (v_takers -> s.worker_id)::boolean
+                and (v_operated_ids is null or s.queue_id = any (v_operated_ids))
             group by s.worker_id, s.queue_id
             order by 3 desc, 1, 2
             limit 3

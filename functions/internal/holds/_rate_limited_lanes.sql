@@ -3,6 +3,8 @@ create or replace function pgbaton._rate_limited_lanes(lane_ids integer[], until
 returns setof integer
 language plpgsql volatile
 as $$
+declare
+    v_running constant jsonb := case when pgbaton._has_holds() then pgbaton._running_by_tenant(until) end;
 begin
     return query
     with tenants as materialized (
@@ -21,9 +23,9 @@ begin
     inner join queues as q on q.queue_id = t.queue_id
     where case
         when q.is_limited then true
-        when q.has_tenant_rate and t.tenant <> '' then exists (
-            select from pgbaton._allowances(t.queue_id, t.tenant, _rate_limited_lanes.until) as a
-            where a.hold = 'tenant rate'
+        when q.has_tenant_rate and t.tenant <> '' then (
+            select a.hold = 'tenant rate'
+            from pgbaton._tenant_allowance(t.queue_id, t.tenant, v_running, _rate_limited_lanes.until) as a
         )
     end;
 end;

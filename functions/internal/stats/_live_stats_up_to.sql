@@ -76,17 +76,17 @@ begin
     ) as t
     left join lateral (
         select k.created_at
-        from unnest(l.lane_ids, l.heads) as h (lane_id, head)
+        from (select u.* from unnest(l.lane_ids, l.heads) as u (lane_id, head) order by u.head offset 0) as h
         cross join lateral (
-            select s.lo, s.position from pgbaton.claimable_span as s
+            select s.lo from pgbaton.claimable_span as s
             where s.lane_id = h.lane_id and s.position = h.head
+                and (not v_has_holds or pgbaton._lane_paused_until(h.lane_id, v_now) is null)
             offset 0
         ) as s
         cross join lateral (
             select j.created_at from pgbaton.job as j where j.id = s.lo offset 0
         ) as k
-        where not v_has_holds or pgbaton._lane_paused_until(h.lane_id, v_now) is null
-        order by s.position
+        order by h.head
         limit 1
     ) as n on true
     where _live_stats_up_to.queue_ids is null or q.id = any (_live_stats_up_to.queue_ids)

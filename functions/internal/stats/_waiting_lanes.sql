@@ -6,6 +6,7 @@ language plpgsql volatile
 as $$
 declare
     v_heads constant pgbaton.lanes := pgbaton._queue_lane_heads(queue.id, queue.policy, 1000);
+    v_now constant timestamptz := pgbaton._now();
 begin
     return query
     select h.lane_id, greatest(j.created_at, s.run_at, s.changed_at)
@@ -18,6 +19,7 @@ begin
     cross join lateral (
         select k.created_at from pgbaton.job as k where k.id = s.lo offset 0
     ) as j
-    where not pgbaton._has_holds() or pgbaton._lane_paused_until(h.lane_id, pgbaton._now()) is null;
+    where not exists (select from pgbaton.timed_pause as p where p.queue_id = (queue).id and p.ends_at > v_now)
+        or pgbaton._lane_paused_until(h.lane_id, v_now) is null;
 end;
 $$;

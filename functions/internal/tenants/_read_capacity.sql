@@ -58,19 +58,8 @@ begin
         held_by := 'max_running';
     elsif v_limit.rate_count is not null then
         v_window := make_interval(secs => extract(epoch from v_limit.rate_interval));
-        select f.expires_at, l.total - f.total + f.jobs - (
-            select coalesce(sum(s.refunded), 0) from pgbaton.tenant_start as s
-            where s.queue_id = f.queue_id and s.tenant = f.tenant and s.started_at >= f.started_at and s.refunded > 0
-        )
-        into next_at, v_used
-        from (
-            select s.* from pgbaton.tenant_start as s
-            where s.queue_id = _read_capacity.queue_id and s.tenant = _read_capacity.tenant
-                and s.started_at > at - v_window
-            order by s.queue_id, s.tenant, s.started_at, s.total
-            limit 1
-        ) as f
-        cross join lateral pgbaton._last_tenant_start(f.queue_id, f.tenant) as l;
+        select s.expires_at, s.jobs into next_at, v_used
+        from pgbaton._tenant_starts_since(queue_id, tenant, at - v_window) as s;
         jobs := least(jobs, greatest(v_limit.rate_count - coalesce(v_used, 0), 0));
         held_by := case when jobs = 0 then 'rate' end;
         next_at := case when jobs = 0 then next_at end;
