@@ -32,7 +32,7 @@ unexport PYTHONDONTWRITEBYTECODE
 	test-sql test-majors test-python test-slow test-spark \
 	test-spark-oldest test-spark-versions \
 	coverage check check-rest check-tests check-spark check-demo check-behaviour check-integration \
-	demo demo-smoke example-webhooks db bench bench-peers bench-workers bench-latency bench-spark dist dist-release docs freeze tools profiler clean
+	demo demo-smoke example-webhooks db bench bench-peers bench-workers bench-everyday bench-latency bench-spark dist dist-release docs freeze tools profiler clean
 
 # In a target's line, two hashes start a description for `help`, and three one for `help-all`.
 help: ## list the main targets; help-all lists every one
@@ -171,6 +171,9 @@ bench-peers: $(VENV)/.bench build/peers ### measure beside other queues, print t
 
 bench-workers: $(VENV)/.bench build/peers ### measure real workers beside those of other queues, print tables
 	$(PY) -m bench.real_workers.compare $(BENCH_ARGS)
+
+bench-everyday: $(VENV)/.bench build/peers ### measure what a job costs when jobs arrive one by one, beside other queues
+	$(PY) -m bench.everyday.compare $(BENCH_ARGS)
 
 bench-latency: $(VENV)/.bench ### measure the time from an enqueue to its handler, and the cost of a new connection
 	$(PY) -m bench.real_workers.latency $(BENCH_ARGS)

@@ -23,6 +23,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Literal
 
+from bench import checkouts
 from bench.real_workers import system
 from bench.real_workers.arrivals import arrivals
 from bench.real_workers.base import Backlog, Calls, Cell, Trial
@@ -63,13 +64,10 @@ def make_templates(bench: Bench, cells: Sequence[Cell]) -> Templates:
 
 def run_step(step: Literal["fill", "work"], trial: Trial, timeout: float | None) -> bytes:
     """Runs it in a process group of its own, so that a timeout also ends a child in Node."""
-    environment = dict(os.environ)
-    if trial.cell.checkout:
-        environment["PYTHONPATH"] = str(trial.cell.checkout / "python")
     with subprocess.Popen(
         [sys.executable, "-m", "bench.real_workers", step],
         cwd=Path(__file__).parents[2],
-        env=environment,
+        env=checkouts.environment(trial.cell.checkout),
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         process_group=0,
@@ -158,9 +156,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--runs", type=int, default=3, help="runs of each (default: 3)")
     parser.add_argument("--scale", type=float, default=1.0, help="factor for jobs and seconds")
     parser.add_argument("--bindir", type=Path, help="server programs (default: the newest)")
-    parser.add_argument(
-        "--against", type=Path, metavar="CHECKOUT", help="also run its package and SQL, in turns"
-    )
+    checkouts.add_against(parser)
     options = parser.parse_args(arguments)
     if options.runs < 1 or options.scale <= 0:
         parser.error("--runs and --scale must be positive")
@@ -168,9 +164,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if not cells:
         parser.error(f"no cell matches {options.cells!r}; --help lists them")
     if options.against:
-        if not (options.against / "python" / "pgbaton" / "__init__.py").is_file():
-            parser.error(f"{options.against} is not a checkout of pgbaton")
-        cells = list(with_checkout(cells, options.against.resolve()))
+        cells = list(with_checkout(cells, options.against))
     versions = [system(name).version() for name in dict.fromkeys(cell.system for cell in cells)]
 
     bindir = embedded.use_bindir(options.bindir) if options.bindir else embedded.default_bindir()

@@ -60,11 +60,15 @@ class Graphile(System):
 
 
 def node(dsn: str, request: dict[str, Any]) -> bytes:
+    command = ["node", str(HERE / "graphile.mjs"), str(MODULES), json.dumps(request)]
+    return subprocess.check_output(command, env=node_environment(dsn))
+
+
+def node_environment(dsn: str) -> dict[str, str]:
     server = {VARIABLES[name]: str(value) for name, value in conninfo_to_dict(dsn).items()}
     # graphile-worker prefers DATABASE_URL, which may name the user's own database.
     environment = {name: value for name, value in os.environ.items() if name != "DATABASE_URL"}
-    command = ["node", str(HERE / "graphile.mjs"), str(MODULES), json.dumps(request)]
-    return subprocess.check_output(command, env=environment | server)
+    return environment | server
 
 
 SYSTEM = Graphile()
