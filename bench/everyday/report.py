@@ -49,7 +49,10 @@ def table(load: Load, cells: Sequence[Cell], results: Results) -> Iterator[str]:
     yield "|---|" + "--:|" * (len(columns) + 1)
     for cell in cells:
         found, server_ms = medians(results[cell]), [run.server_ms for run in results[cell]]
-        shown = [number(found[name], decimals) for name, (_, decimals) in columns.items()]
+        shown = [
+            "" if name == "calls" and cell.system != "pgbaton" else f"{found[name]:,.{decimals}f}"
+            for name, (_, decimals) in columns.items()
+        ]
         yield row(cell.name, *shown, f"{min(server_ms):.2f} to {max(server_ms):.2f}")
         if cell.checkout and (own := cell._replace(checkout=None)) in results:
             ours = medians(results[own])
@@ -68,10 +71,6 @@ def title(load: Load) -> str:
 
 def medians(runs: Sequence[Figures]) -> dict[str, float]:
     return dict(zip(Figures._fields, map(median, zip(*runs, strict=True)), strict=True))
-
-
-def number(value: float, decimals: int) -> str:
-    return f"{value:,.{decimals}f}" if value else ""
 
 
 def row(*columns: str) -> str:

@@ -25,6 +25,7 @@ DATABASE = "trial"
 # A backend's first calls compile and plan. Slow loads would spread them over the whole trial.
 WARM_UP_RATE, WARM_UP_SECONDS = 60, 3
 LEAD_IN_SECONDS = 1  # at the cell's own rate, after the warm-up
+IDLE_LEAD_IN_SECONDS = 10  # workers stay active for a while after their last job
 PATIENCE_SECONDS = 40  # without progress; above the 30 s poll, so a late job is not called lost
 
 
@@ -52,7 +53,8 @@ def measure(bench: Bench, cell: Cell, template: str) -> Figures:
                 raise WrongResult(f"{missing} workers did not connect")
             producer.run(WARM_UP_RATE, min(WARM_UP_SECONDS, load.seconds))
             await_jobs()
-            producer.run(load.rate, min(LEAD_IN_SECONDS, load.seconds))
+            lead_in = LEAD_IN_SECONDS if load.rate else IDLE_LEAD_IN_SECONDS
+            producer.run(load.rate, min(lead_in, load.seconds))
             first, before = len(producer.jobs), meter.read()
             producer.run(load.rate, load.seconds)
             after = meter.read()
