@@ -30,15 +30,8 @@ declare
     v_names text[];
 begin
     perform pgbaton._require_action(v_queue, 'monitor'), pgbaton._check_max_rows('max_rows', max_rows, 1000);
-    v_names := array(
-        -- No text lies between a name and that name followed by the lowest byte.
-        select n.name from pgbaton._tenant_names(
-            v_queue.id, greatest(concat(after, chr(1)), tenant collate "C"),
-            case when tenant is null then max_rows else 1 end, v_now
-        ) as n (name)
-        where (n.name <> tenant) is not true
-    );
-    if v_names = '{}' or not v_queue.has_tenants then
+    v_names := pgbaton._tenant_page(v_queue, after, max_rows, tenant);
+    if v_names = '{}' then
         return;
     end if;
     v_max_ready := least(10000, 200000 / cardinality(v_names));

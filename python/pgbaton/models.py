@@ -409,6 +409,18 @@ class TenantFailures:
 
 
 @dataclass(frozen=True, slots=True)
+class ListedTenantFailures:
+    """The counts of `TenantFailures`, and which of them are incomplete."""
+
+    name: str
+    retrying: int
+    failed: int
+    snoozed: int
+    lower_bounds: list[str]
+    """The fields for which counting stopped early: there may be more, also if the count is 0."""
+
+
+@dataclass(frozen=True, slots=True)
 class PausedKeyInfo:
     """A paused key: none of its jobs is claimed."""
 
@@ -996,6 +1008,8 @@ def next_jobs(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> NextJo
 
 _NEWER_COLUMNS = frozenset(
     {
+        "queues",
+        "oldest_ready_seconds",
         "snooze_count",
         "snoozed_since",
         "snoozed",

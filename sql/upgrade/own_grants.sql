@@ -22,7 +22,7 @@ declare
         {"needs": ["get_job"], "gets": ["list_jobs", "job_attempts", "job_dependencies", "preview_payloads"]},
         {"needs": ["find_jobs"], "gets": ["get_key", "busiest_keys"]},
         {"needs": ["health"], "gets": ["health_notes"]},
-        {"needs": ["list_tenants"], "gets": ["tenant_failures"]},
+        {"needs": ["list_tenants"], "gets": ["tenant_failures", "list_tenant_failures"]},
         {"needs": ["list_dead_jobs"], "gets": ["failure_causes"]},
         {"needs": ["blocked_keys"], "gets": ["list_blocked_keys", "find_blocked_keys"]},
         {"needs": ["list_queues"], "gets": ["list_queue_limits"]},

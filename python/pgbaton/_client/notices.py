@@ -9,13 +9,17 @@ from typing import Any
 
 import psycopg
 
-CALLS = frozenset({"create_schedule", "declare_schedule", "pause_tenant", "set_tenant_limits"})
+CALLS = frozenset(
+    {"create_schedule", "declare_schedule", "pause_tenant", "set_tenant_limits", "tenant_failures"}
+)
 SCHEDULE_CONFLICT = "01B02"
 NO_TENANT = "01B03"
 """A tenant's pause or limit misses jobs, because they have no tenant."""
+CUT_COUNTS = "01B04"
 _LOGGERS: dict[str | None, logging.Logger] = {
     SCHEDULE_CONFLICT: logging.getLogger("pgbaton.schedules"),
     NO_TENANT: logging.getLogger("pgbaton.tenants"),
+    CUT_COUNTS: logging.getLogger("pgbaton.tenants"),
 }
 
 

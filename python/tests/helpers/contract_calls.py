@@ -100,6 +100,8 @@ def limit_tenants(client: Client) -> None:
     [job] = client.claim_job_batch("worker", ["fair"])
     client.fail_job(job.id, "no", job.lease_token)
     assert [(one.name, one.failed) for one in client.tenant_failures("fair")] == [("a", 1)]
+    [counts] = client.list_tenant_failures("fair", after="", max_rows=1, tenant="a")
+    assert (counts.failed, counts.lower_bounds) == (1, [])
     client.skip_job("fair", job.id)
     client.pause_tenant("fair", "b", timedelta(hours=1))
     held = client.enqueue_job("fair", tenant="b")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pgbaton._client.aio.caller import Caller
 from pgbaton._serde.arguments import Interval, Name, boolean, integer, interval, name_text, text
-from pgbaton.models import TenantFailures, TenantInfo, TenantMode
+from pgbaton.models import ListedTenantFailures, TenantFailures, TenantInfo, TenantMode
 
 
 class TenantCalls(Caller):
@@ -124,7 +124,34 @@ class TenantCalls(Caller):
             queue (str): the queue's name.
 
         Returns:
-            list[TenantFailures]: by name, in byte order. Each count covers at least 10,000 jobs
-            of the queue, and may leave out the rest.
+            list[TenantFailures]: by name, in byte order. Each count covers at least 50,000 jobs
+            of the queue. If it leaves out others, a warning is logged.
         """
         return await self._rows(TenantFailures, "tenant_failures", {"queue": text(queue)})
+
+    async def list_tenant_failures(
+        self,
+        queue: str,
+        after: str | None = None,
+        max_rows: int | None = None,
+        tenant: Name | None = None,
+    ) -> list[ListedTenantFailures]:
+        """The retrying, snoozed and failed jobs of each tenant of a page of `list_tenants`.
+
+        Args:
+            queue (str): the queue's name.
+            after (str): the last name of the previous page; default the first page.
+            max_rows (int): 1 to 1,000; default 100.
+            tenant (Name): only this one; default all.
+
+        Returns:
+            list[ListedTenantFailures]: by name, in byte order.
+        """
+        return await self._rows(
+            ListedTenantFailures,
+            "list_tenant_failures",
+            {"queue": text(queue)},
+            after=text(after),
+            max_rows=integer(max_rows),
+            tenant=name_text(tenant),
+        )
