@@ -7,6 +7,9 @@ from dataclasses import dataclass
 
 from pgbaton.models import RetryCause
 
+MAX_EXACT = 500
+"""With more retries in a queue, `retry_causes` estimates them."""
+
 
 @dataclass(frozen=True)
 class FailingQueue:
@@ -15,6 +18,7 @@ class FailingQueue:
     """Jobs that are being retried."""
     error: str
     """The latest error of the most common cause."""
+    is_estimate: bool
 
 
 def failing_queues(causes: list[RetryCause]) -> list[FailingQueue]:
@@ -24,4 +28,7 @@ def failing_queues(causes: list[RetryCause]) -> list[FailingQueue]:
     for cause in causes:
         jobs[cause.queue] += cause.jobs
         errors.setdefault(cause.queue, cause.last_error or cause.cause)
-    return [FailingQueue(queue, count, errors[queue]) for queue, count in jobs.most_common()]
+    return [
+        FailingQueue(queue, count, errors[queue], count > MAX_EXACT)
+        for queue, count in jobs.most_common()
+    ]

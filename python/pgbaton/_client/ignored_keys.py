@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 import logging
-import shlex
 from typing import Any
 
 import psycopg
+
+from pgbaton._util.text import printable, suggested
 
 _asked: set[tuple[object, ...]] = set()
 
 
 def warning(queue: str) -> str:
-    name = f"-- {shlex.quote(queue)}" if queue.startswith("-") else shlex.quote(queue)
     return (
-        f"queue {queue} ignores keys, so the jobs of a key may run at once and in any order."
-        f" To order them, run `pgbaton queue update --fifo {name}`; if its keys are only labels,"
-        f" run `pgbaton queue update --no-key-warning {name}`"
+        f"queue {printable(queue)} ignores keys, so the jobs of a key may run at once and in any"
+        f" order. To order them, run {suggested('queue update --fifo', queue)}; if its keys are"
+        f" only labels, run {suggested('queue update --no-key-warning', queue)}"
     )
 
 

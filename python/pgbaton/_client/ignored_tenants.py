@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 import logging
-import shlex
 from typing import Any
 
 import psycopg
+
+from pgbaton._util.text import printable, suggested
 
 _asked: set[tuple[object, ...]] = set()
 
 
 def warning(queue: str) -> str:
-    name = f"-- {shlex.quote(queue)}" if queue.startswith("-") else shlex.quote(queue)
     return (
-        f"queue {queue} ignores tenants, so they take no turns and cannot be paused."
-        f" To change that for new jobs, run `pgbaton queue tenants --on {name}`; if its tenant"
-        f" tags are only labels, run `pgbaton queue tenants --off {name}`"
+        f"queue {printable(queue)} ignores tenants, so they take no turns and cannot be paused."
+        f" To change that for new jobs, run {suggested('queue tenants --on', queue)}; if its tenant"
+        f" tags are only labels, run {suggested('queue tenants --off', queue)}"
     )
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import dataclasses
 import json
 import re
+import shlex
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -28,6 +30,33 @@ def printable_json(text: str) -> str:
     return re.sub(
         r"[^\x00-\x7e]", lambda c: c[0] if c[0].isprintable() else json.dumps(c[0])[1:-1], text
     )
+
+
+def shell_word(text: str) -> str:
+    """A word that any POSIX shell reads as `text`, in printable characters and without backticks.
+
+    Other characters are made by printf, since not every sh has $'…'.
+    """
+    if text.isprintable() and "`" not in text:
+        return f"'{text}'" if re.fullmatch(r"=\w+", text) else shlex.quote(text)  # zsh expands =ls
+    # A substitution drops final newlines. The third character of a shell's IFS is one.
+    body = text.rstrip("\n")
+    newlines = "${IFS#??}" * (len(text) - len(body))
+    escaped = re.sub("^-", r"\\055", "".join(map(_for_printf, body)))  # or it would be an option
+    return f"\"$(printf '{escaped}'){newlines}\""
+
+
+def _for_printf(letter: str) -> str:
+    if letter.isprintable() and letter not in "%\\'\"`!":
+        return letter
+    return "".join(f"\\{byte:03o}" for byte in letter.encode(errors="replace"))
+
+
+def suggested(command: str, *operands: str, options: Sequence[str] = ()) -> str:
+    """A command of pgbaton in backticks, which works when pasted, whatever the names in it are."""
+    is_ambiguous = any(operand.startswith("-") for operand in operands)
+    words = [*options, "--", *operands] if is_ambiguous else [*operands, *options]
+    return f"`{' '.join(['pgbaton', command, *map(shell_word, words)])}`"
 
 
 def sentence(error: psycopg.Error) -> str:

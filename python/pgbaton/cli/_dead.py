@@ -8,6 +8,7 @@ from typing import Annotated, Any
 import typer
 
 from pgbaton._serde.arguments import JobSearch
+from pgbaton.cli._errors import say
 from pgbaton.cli._filters import act, filtered
 from pgbaton.cli._io import (
     AsJson,
@@ -21,6 +22,7 @@ from pgbaton.cli._io import (
     print_json,
     print_record,
     print_rows,
+    say_if_full,
     transaction_of,
 )
 from pgbaton.cli._jobs import DryRun, Ids, Reason, needs_one
@@ -48,6 +50,7 @@ def list_(
         "error_message",
     ]
     print_rows(rows, columns, as_json, "no dead letters")
+    say_if_full(rows, limit, f"pass --offset {offset + limit}")
 
 
 def causes(
@@ -63,6 +66,8 @@ def causes(
         rows = client.failure_causes(queue, max_jobs)
     columns = ["jobs", "blocked_keys", "first_failed_at", "last_failed_at", "cause"]
     print_rows(rows, columns, as_json, "no dead letters")
+    if sum(row.jobs for row in rows) >= max_jobs:
+        say(f"only the latest {max_jobs:,} dead letters are counted; --max-jobs changes that")
 
 
 def show(job: JobId, dsn: Dsn = "", as_json: AsJson = False) -> None:

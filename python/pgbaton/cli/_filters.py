@@ -14,6 +14,7 @@ from pgbaton._connection.loss import is_connection_lost
 from pgbaton._serde.arguments import JobSearch, with_tenant
 from pgbaton._serde.json_text import JsonText, write
 from pgbaton._tenants import DEFAULT_TENANT
+from pgbaton._util.text import shell_word
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._instead import hint_at_other_action
 from pgbaton.cli._io import confirm, instant, print_done, progress
@@ -247,4 +248,4 @@ def _steps(
 def say_more(page: FoundJobs) -> None:
     """Tells the user that a list was truncated."""
     if page.next_after is not None:
-        say(f"there are more; continue with --after {page.next_after}")
+        say(f"there are more; continue with --after {shell_word(page.next_after)}")

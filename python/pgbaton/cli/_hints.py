@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-import shlex
 
 import psycopg
 
+from pgbaton._util.text import suggested
 from pgbaton.errors import NO_RIGHTS
 
 COMMANDS = {
@@ -46,8 +46,8 @@ COMMANDS = {
     "why_not_running": "job why",
 }
 """The command for each function that hints, health() and why_not_running() name; some have none."""
-OF_A_KEY = {"resume_key"}
-"""Functions whose second argument is a key. Most others take a job id, which implies the queue."""
+NEED_OPTIONS = {"set_queue_limits", "set_tenant_limits", "update_queue"}
+"""Without options their commands do nothing or, like `queue limit`, remove all limits."""
 OPTIONS = {
     "on_duplicate => 'skip'": "--skip-duplicates",
     "on_duplicate => 'replace'": "--replace-duplicates",
@@ -55,9 +55,16 @@ OPTIONS = {
 }
 # An argument as format() writes it. Lengths are bounded, because a job's error may be a megabyte of
 # arbitrary text.
-ARGUMENT = r" ?(?:E?'(?:[^']|''){0,2100}'|[\w…%$]{1,63})"
+LITERAL = r"E?'(?:[^']|''){0,6200}'"
+ARGUMENT = rf" ?(?:{LITERAL}|[\w…%$]{{1,63}})"
 CALL = re.compile(rf"\b(?:pgbaton\.)?(\w{{1,63}})\(((?:{ARGUMENT}(?:,{ARGUMENT}){{0,4}})?)\)")
 ONE_ID = re.compile(r"\(job_ids => array\[(\d{1,19})\]\)")
+PREPARED = rf"(?<= prepared ){LITERAL}"
+ADVICE = re.compile(
+    "|".join([CALL.pattern, rf"\b(?:pgbaton\.)?(\w{{1,63}}){ONE_ID.pattern}", PREPARED, *OPTIONS])
+)
+"""One pattern, so that nothing is replaced inside the arguments of a call."""
+ESCAPE = re.compile(r"\\(?:u([0-9a-f]{4})|\\)")
 TWICE = re.compile(r"(`pgbaton [a-z ]{1,40}`) and \1 show\b")
 """Two functions that have one command."""
 NO_DATABASE = "Neither --dsn nor PGBATON_DSN is given: name the database with one of them."
@@ -82,36 +89,43 @@ WITHOUT_HINTS = {"42501": NO_RIGHTS, "25006": READ_ONLY}
 
 
 def in_commands(hint: str) -> str:
-    for argument, option in OPTIONS.items():
-        hint = hint.replace(argument, option)
-    return TWICE.sub(r"\1 shows", CALL.sub(_command, ONE_ID.sub(r"(\1)", hint)))
+    return TWICE.sub(r"\1 shows", ADVICE.sub(_advice, hint))
 
 
-def _command(call: re.Match[str]) -> str:
-    function = call[1]
-    command = COMMANDS.get(function)
-    if command is None:
-        return call[0]
-    given = [_operand(part) for part in re.findall(ARGUMENT, call[2]) if part.strip() != "…"]
-    if function in OF_A_KEY and len(given) == 2:
-        given.insert(1, "--key")
+def _advice(found: re.Match[str]) -> str:
+    function = found[1] or found[3]
+    if function not in COMMANDS:
+        return OPTIONS.get(found[0]) or re.sub(LITERAL, _printable_literal, found[0])
+    arguments = re.findall(ARGUMENT, found[2] or found[4] or "")
+    return _command(function, [_value(one.strip()) for one in arguments if one.strip() != "…"])
+
+
+def _command(function: str, given: list[str]) -> str:
+    command = COMMANDS[function]
+    options = ["OPTIONS"] if function in NEED_OPTIONS else []
+    if function == "resume_key":
+        *given, key = given if len(given) == 2 else ["QUEUE", "KEY"]
+        options = ["--key", key]
     elif function == "set_fifo_mode":
-        del given[1:]
-    elif command.startswith(("queue tenants", "worker")):  # all arguments are names
-        if any(word.lstrip("'").startswith("-") for word in given):
-            given.insert(0, "--")
-    elif len(given) == 2:
-        del given[0]
-    if function in ("set_queue_limits", "set_tenant_limits") and "…" in call[2]:
-        # Without options, `queue limit` removes all limits.
-        given.insert(0 if given[:1] == ["--"] else len(given), "OPTIONS")
-    return f"`{' '.join(['pgbaton', command, *given])}`"
+        given = given[:1]
+    elif command.startswith("job") and len(given) == 2:  # the id implies the queue
+        given = given[1:]
+    return suggested(command, *given, options=options)
 
 
-def _operand(argument: str) -> str:
-    """Converts an SQL literal to a shell word."""
-    word = argument.strip()
-    if not word.endswith("'"):
-        return word
-    text = word[word.index("'") + 1 : -1].replace("''", "'")
-    return shlex.quote(text.replace("\\\\", "\\") if word[0] == "E" else text)
+def _value(argument: str) -> str:
+    """The text of an SQL literal, as format() or _literal() wrote it."""
+    if not argument.endswith("'"):
+        return argument
+    text = argument[argument.index("'") + 1 : -1].replace("''", "'")
+    if argument[0] != "E":
+        return text
+    return ESCAPE.sub(lambda escape: chr(int(escape[1], 16)) if escape[1] else "\\", text)
+
+
+def _printable_literal(literal: re.Match[str]) -> str:
+    """For advice that stays SQL: an equal literal that `printable` does not change."""
+    if literal[0].isprintable():
+        return literal[0]
+    text = _value(literal[0]).replace("\\", "\\\\").replace("'", "''")
+    return "E'" + "".join(c if c.isprintable() else f"\\U{ord(c):08x}" for c in text) + "'"

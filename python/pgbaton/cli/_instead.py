@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
@@ -12,6 +11,7 @@ import psycopg
 
 from pgbaton._client.other_actions import OtherAction, other_actions
 from pgbaton._serde.arguments import JobSearch
+from pgbaton._util.text import suggested
 from pgbaton.cli._errors import say
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted
@@ -20,7 +20,7 @@ from pgbaton.models import JobState
 MAX_SEARCH_CALLS = 20
 MAX_JOBS = 500
 MAX_TENANTS = 1000
-COMMANDS = {"erase": ["delete", "--for-good"]}
+COMMANDS = {"erase": "delete --for-good"}
 """The words of an action after `pgbaton job`, unless they are its name."""
 OPTIONS = {
     "states": "state",
@@ -60,9 +60,9 @@ def _matches(client: Client, search: JobSearch) -> bool:
 
 
 def _say_action(other: OtherAction, search: JobSearch) -> None:
-    words = COMMANDS.get(other.action, [other.action])
+    command = f"job {COMMANDS.get(other.action, other.action)}"
     options = [word for name, value in search.items() for word in _option(name, value)]
-    say(f"hint: {other.advice} {_command('job', *words, *options)}.")
+    say(f"hint: {other.advice} {suggested(command, options=options)}.")
 
 
 def _option(name: str, value: Any) -> Iterator[str]:
@@ -73,16 +73,12 @@ def _option(name: str, value: Any) -> Iterator[str]:
             yield one.isoformat() if isinstance(one, datetime) else str(one)
 
 
-def _command(*words: str) -> str:
-    return f"`{shlex.join(['pgbaton', *words])}`"
-
-
 def hint_at_skip(client: Client, job_ids: Sequence[int]) -> None:
     """After a cancellation that passed over these jobs."""
     with _if_permitted():
         jobs = client.list_jobs(job_ids[:MAX_JOBS])
         if failed := [str(j.id) for j in jobs if j.state is JobState.FAILED and not j.resolution]:
-            say(f"hint: To give up failed jobs, use {_command('job', 'skip', *failed)}.")
+            say(f"hint: To give up failed jobs, use {suggested('job skip', *failed)}.")
 
 
 def hint_at_other_pauses(client: Client, queue: str, resumed: str) -> None:
@@ -92,14 +88,13 @@ def hint_at_other_pauses(client: Client, queue: str, resumed: str) -> None:
             client.get_tenant_mode(queue).paused_until
             or any(one.is_paused for one in client.list_queues() if one.queue == queue)
         ):
-            say(f"hint: The whole queue is paused; use {_command('queue', 'resume', queue)}.")
+            say(f"hint: The whole queue is paused; use {suggested('queue resume', queue)}.")
         if resumed == "queue" and client.list_paused_keys(queue, 1):
-            say(f"hint: Keys stay paused; {_command('queue', 'paused', queue)} lists them.")
-        if resumed == "queue" and any(
-            tenant.paused_until for tenant in client.list_tenants(queue, max_rows=MAX_TENANTS)
-        ):
-            resume = _command("queue", "tenants", queue, "TENANT", "--resume")
-            say(f"hint: Tenants stay paused; use {resume}.")
+            say(f"hint: Keys stay paused; {suggested('queue paused', queue)} lists them.")
+        tenants = client.list_tenants(queue, max_rows=MAX_TENANTS) if resumed == "queue" else []
+        if paused := [tenant.name for tenant in tenants if tenant.paused_until]:
+            resume = suggested("queue tenants", queue, paused[0], options=["--resume"])
+            say(f"hint: Tenants stay paused; {resume} resumes the first.")
 
 
 def hint_at_held_jobs(client: Client, search: JobSearch) -> None:

@@ -23,7 +23,7 @@ from pgbaton._connection.dsn import resolve
 from pgbaton._serde.json_text import JsonText, pretty, read, write
 from pgbaton._util.text import plain, printable, printable_json, printable_lines
 from pgbaton.cli._errors import FAILED, USAGE, fail, notes, say
-from pgbaton.cli._text import shown
+from pgbaton.cli._text import Count, shown
 from pgbaton.client import Client
 
 
@@ -108,12 +108,18 @@ def print_rows(rows: Sequence[Any], columns: Iterable[str], as_json: bool, nothi
         out().print(table_of(rows, columns))
 
 
+def say_if_full(rows: Sequence[Any], limit: int, advice: str) -> None:
+    """Tells the user that a list ends at its limit."""
+    if len(rows) >= limit > 0:
+        say(f"there may be more: {advice}")
+
+
 def table_of(rows: Sequence[Any], columns: Iterable[str]) -> Table:
     """`columns` names fields of the rows. Numbers are right-aligned."""
     names = list(columns)
     table = Table(box=None, pad_edge=False, header_style="bold")
     for name in names:
-        is_number = any(type(getattr(row, name)) is int for row in rows)
+        is_number = any(type(getattr(row, name)) in (int, Count) for row in rows)
         side: Literal["left", "right"] = "right" if is_number else "left"
         table.add_column(name.replace("_", " "), justify=side, overflow="fold")
     for row in rows:
@@ -175,6 +181,11 @@ def print_done(done: dict[str, Any], sentence: str, as_json: bool) -> None:
         print_json(done)
     else:
         say(sentence)
+
+
+def print_unchanged(done: dict[str, Any], why: str, as_json: bool) -> None:
+    """Instead of `print_done`, if all was as the command would have made it. That is no error."""
+    print_done(done | {"unchanged": True}, f"{why}; nothing was changed", as_json)
 
 
 def confirm(question: str, yes: bool) -> None:

@@ -8,6 +8,7 @@ from typing import Annotated, Any, TypeAlias
 
 import typer
 
+from pgbaton._client.sync.before import cancelling_jobs
 from pgbaton._serde.arguments import JobSearch
 from pgbaton._util.text import plain, printable, printable_lines
 from pgbaton.cli._errors import say
@@ -27,12 +28,15 @@ from pgbaton.cli._io import (
     print_json,
     print_record,
     print_rows,
+    print_unchanged,
+    say_if_full,
     transaction_of,
 )
 from pgbaton.cli._text import duration, when
 from pgbaton.client import Client
 from pgbaton.models import JobAttempt, JobDependency, elapsed
 
+MAX_DEPENDENCIES = 100
 LIST_COLUMNS = [
     "id",
     "queue",
@@ -84,15 +88,20 @@ def show(
     with client_of(dsn) as client:
         info = client.get_job(job)
         tried = client.job_attempts(job, attempts) if attempts else []
-        others = client.job_dependencies(job)
+        others = client.job_dependencies(job, MAX_DEPENDENCIES)
     if as_json:
         print_json({**plain(info), "attempts": tried, "dependencies": others})
-        return
-    print_record(info, as_json)
-    for other in others:
-        print(printable(dependency_text(job, other)))
-    for attempt in tried:
-        print_attempt(attempt)
+    else:
+        print_record(info, as_json)
+        for other in others:
+            print(printable(dependency_text(job, other)))
+        for attempt in tried:
+            print_attempt(attempt)
+    parents = sum(other.job_id == job for other in others)
+    if MAX_DEPENDENCIES in (parents, len(others) - parents):
+        say(f"only {MAX_DEPENDENCIES} dependencies and as many dependents are listed")
+    if tried and tried[-1].attempt > 1:
+        say_if_full(tried, attempts, "pass a larger --attempts")
 
 
 def print_attempt(attempt: JobAttempt) -> None:
@@ -226,7 +235,9 @@ def reschedule(
     needs_one(jobs, search, dry_run, reason)
     run_at = instant(at)
     if jobs:
-        _move(jobs, dsn, as_json, lambda c, queue, job: c.reschedule_job(queue, job, run_at))
+        _move(
+            jobs, "time", dsn, as_json, lambda c, queue, job: c.reschedule_job(queue, job, run_at)
+        )
         return
     with client_of(dsn) as client:
         act(client, "reschedule", search, what="moved", reason=reason, dry_run=dry_run, yes=yes,
@@ -248,7 +259,9 @@ def priority(
     """Change the priority of unclaimed, delayed or retrying jobs."""
     needs_one(jobs, search, dry_run, reason)
     if jobs:
-        _move(jobs, dsn, as_json, lambda c, queue, job: c.change_priority(queue, job, to))
+        _move(
+            jobs, "priority", dsn, as_json, lambda c, queue, job: c.change_priority(queue, job, to)
+        )
         return
     with client_of(dsn) as client:
         act(client, "prioritize", search, what="moved", reason=reason, dry_run=dry_run, yes=yes,
@@ -256,15 +269,31 @@ def priority(
 
 
 def _move(
-    jobs: list[int], dsn: str, as_json: bool, move: Callable[[Client, str, int], str]
+    jobs: list[int], to: str, dsn: str, as_json: bool, move: Callable[[Client, str, int], str]
 ) -> None:
+    verdicts, moved = [], []
     with transaction_of(dsn) as client:
-        verdicts = [move(client, client.get_job(job).queue, job) for job in jobs]
+        for job in jobs:
+            before = client.get_job(job)
+            verdicts.append(move(client, before.queue, job))
+            now = client.get_job(job)
+            # A job that waits for others does not show the time that it has been given.
+            is_hidden = to == "time" and verdicts[-1] == "in_line"
+            if is_hidden or (before.priority, before.run_at) != (now.priority, now.run_at):
+                moved.append(job)
     in_line = verdicts.count("in_line")
-    said = f"moved {_several(jobs)}"
+    done = {"moved": len(jobs), "in_line": in_line}
+    same = [job for job in jobs if job not in moved]
+    already = f"{_several(same)} already {'has' if len(same) == 1 else 'have'} that {to}"
+    if not moved:
+        print_unchanged(done, already, as_json)
+        return
+    said = f"moved {_several(moved)}"
+    if same:
+        said += f"; {already}"
     if in_line:
         said += f"; {in_line:,} of them stay behind other jobs"
-    print_done({"moved": len(jobs), "in_line": in_line}, said, as_json)
+    print_done(done, said, as_json)
 
 
 def stop_waiting(
@@ -306,11 +335,15 @@ def cancel(
     tagged = f" and all jobs with {', '.join(tags)}" if tags else ""
     confirm(f"Cancel {_several(jobs)}{tagged}?", yes)
     with client_of(dsn) as client:
+        asked = cancelling_jobs(client, jobs) or []
         outcome = client.cancel_jobs(tags, jobs)
         if as_json:
             print_json(outcome)
             return
-        say(f"{len(outcome.cancelled_job_ids):,} cancelled")
+        again = [job for job in asked if job in outcome.cancelled_job_ids]
+        say(f"{len(outcome.cancelled_job_ids) - len(again):,} cancelled")
+        if again:
+            say(f"already asked to stop: {', '.join(map(str, again))}")
         if outcome.unknown_job_ids:
             say(f"unknown, failed or finished: {', '.join(map(str, outcome.unknown_job_ids))}")
             hint_at_skip(client, outcome.unknown_job_ids)

@@ -13,10 +13,15 @@ from pgbaton._util.text import printable
 from pgbaton.cli._errors import say
 from pgbaton.cli._filters import found
 from pgbaton.cli._io import AsJson, Dsn, Queue, TextClient, client_of, print_json, print_rows
+from pgbaton.cli._text import Count
 
 COLUMNS = ["id", "state", "resolution", "job_type", "attempt", "ended_at", "error_message"]
 FINISHED = ["completed", "stopped", "unscheduled", "unknown_stopped", "given_up", "failed"]
 UNFINISHED = ["waiting", "pending", "active", "retry", "unknown_retry", "cancelling"]
+MAX_COUNTED = 10_000
+"""From here on, the count of get_key is a lower bound."""
+ESTIMATED = 1000
+"""From here on, the counts of busiest_keys are estimates."""
 
 
 def show(
@@ -45,13 +50,15 @@ def show(
             if len(others) < history:
                 others += found(client, search, history - len(others), None, False).job_ids
         jobs = client.list_jobs([*(job for job in reversed(others) if job not in line), *line])
+    is_lower_bound = info.waiting_count >= MAX_COUNTED
     if as_json:
-        print_json({"key": info, "jobs": jobs})
+        print_json({"key": info, "jobs": jobs, "is_lower_bound": is_lower_bound})
         return
     print_rows(jobs, COLUMNS, False, "the key has no jobs")
     holder = "free" if info.holder_id is None else f"held by job {info.holder_id}"
     paused = "" if info.paused_at is None else " and paused"
-    say(f"key {printable(key)} is {holder}{paused}; {info.waiting_count:,} waiting")
+    waiting = Count(info.waiting_count, is_lower_bound)
+    say(f"key {printable(key)} is {holder}{paused}; {waiting} waiting")
 
 
 def busiest(
@@ -65,6 +72,10 @@ def busiest(
         rows = client.busiest_keys(queue, limit)
     columns = ["singleton_key", "waiting_count", "holder_id", "holder_state"]
     print_rows(rows, columns, as_json, "no key has waiting jobs")
+    if any(row.waiting_count >= ESTIMATED for row in rows):
+        say(
+            f"counts of {ESTIMATED:,} or more are estimates; `pgbaton stats --keys` counts all jobs"
+        )
 
 
 COMMANDS: list[Callable[..., Any]] = [show, busiest]

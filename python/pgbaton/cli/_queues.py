@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import fields
+from datetime import timedelta
 from typing import Annotated, Any, TypeAlias
 
 import typer
 
+from pgbaton._client.sync.before import is_already, is_key_warning_on, queue_limits, queue_settings
 from pgbaton._serde.arguments import DEFAULT
-from pgbaton.cli._errors import fail
+from pgbaton._util.text import shell_word, suggested
+from pgbaton.cli._errors import fail, say
 from pgbaton.cli._instead import hint_at_held_jobs, hint_at_other_pauses
 from pgbaton.cli._io import (
     AsJson,
@@ -22,6 +25,8 @@ from pgbaton.cli._io import (
     print_done,
     print_record,
     print_rows,
+    print_unchanged,
+    say_if_full,
 )
 from pgbaton.cli._tenants import tenants
 from pgbaton.models import OnExhausted, QueueHistoryPoint, QueueInfo, QueuePolicy
@@ -97,6 +102,7 @@ def create(
 ) -> None:
     """Create a queue; does nothing when it exists with the same settings."""
     with client_of(dsn) as client:
+        before = queue_settings(client, queue)
         client.create_queue(
             queue,
             policy=policy,
@@ -112,7 +118,10 @@ def create(
             max_lanes=max_lanes,
             description=description,
         )
-    print_done({"queue": queue}, f"queue {queue} is ready", as_json)
+    if before is None:
+        print_done({"queue": queue}, f"queue {queue} is ready", as_json)
+    else:
+        print_unchanged({"queue": queue}, f"queue {queue} already exists", as_json)
 
 
 def update(
@@ -148,6 +157,7 @@ def update(
 ) -> None:
     """Change settings of a queue; those that are not named stay."""
     with client_of(dsn) as client:
+        before = queue_settings(client, queue)
         if fifo is not None:
             client.set_fifo_mode(queue, fifo, force)
         client.update_queue(
@@ -165,9 +175,14 @@ def update(
             max_lanes=max_lanes,
             description=description,
         )
+        is_same = before is not None and before == queue_settings(client, queue)
         if key_warning is not None:
+            is_same = is_same and is_key_warning_on(client, queue) == key_warning
             client.set_setting("key_warning", None if key_warning else "off", queue)
-    print_done({"queue": queue}, f"queue {queue} is changed", as_json)
+    if is_same:
+        print_unchanged({"queue": queue}, f"queue {queue} already has these settings", as_json)
+    else:
+        print_done({"queue": queue}, f"queue {queue} is changed", as_json)
 
 
 def _attempts(text: str) -> int | None:
@@ -240,6 +255,7 @@ def limit(
 ) -> None:
     """Set all limits of a queue; a limit that is not named is removed."""
     with client_of(dsn) as client:
+        before = queue_limits(client, queue)
         client.set_queue_limits(
             queue,
             max_running=max_running,
@@ -251,7 +267,23 @@ def limit(
             key_rate_interval=key_rate_interval,
             key_rate_burst=key_rate_burst,
         )
-    print_done({"queue": queue}, f"the limits of queue {queue} are set", as_json)
+        now = queue_limits(client, queue)
+    is_none = (max_running, key_limit or 1, rate_count, key_rate_count) == (None, 1, None, None)
+    if before is not None and before == now:
+        which = "no limits" if is_none else "these limits already"
+        print_unchanged({"queue": queue}, f"queue {queue} has {which}", as_json)
+        return
+    word = "removed" if is_none else "set"
+    print_done({"queue": queue}, f"the limits of queue {queue} are {word}", as_json)
+    if before and now is not None and (lifted := [name for name in before if name not in now]):
+        options = [w for n in lifted for w in (f"--{n.replace('_', '-')}", _word(before[n]))]
+        say(f"note: limits that are not named are removed: {' '.join(options)}", "yellow")
+
+
+def _word(limit: int | timedelta) -> str:
+    if isinstance(limit, timedelta):
+        return shell_word(f"{limit.total_seconds():.15g} seconds")
+    return str(limit)
 
 
 def limits(dsn: Dsn = "", as_json: AsJson = False) -> None:
@@ -284,11 +316,12 @@ def pause(
 ) -> None:
     """Hand out no jobs until resume; new jobs are still accepted."""
     with client_of(dsn) as client:
+        was_so = is_already(client, True, queue, key)
         if key is None:
             client.pause_queue(queue)
         else:
             client.pause_key(queue, key)
-    _say_paused(queue, key, True, as_json)
+    _say_paused(queue, key, True, was_so, as_json)
 
 
 def resume(
@@ -301,20 +334,26 @@ def resume(
 ) -> None:
     """Hand out jobs again after pause."""
     with client_of(dsn) as client:
+        was_so = is_already(client, False, queue, key)
         if key is None:
             client.resume_queue(queue)
         else:
             client.resume_key(queue, key)
-        _say_paused(queue, key, False, as_json)
+        _say_paused(queue, key, False, was_so, as_json)
         hint_at_other_pauses(client, queue, "queue" if key is None else "key")
         if key is not None:
             hint_at_held_jobs(client, {"queue": queue, "singleton_key": key})
 
 
-def _say_paused(queue: str, key: str | None, is_paused: bool, as_json: bool) -> None:
+def _say_paused(
+    queue: str, key: str | None, is_paused: bool, was_so: bool | None, as_json: bool
+) -> None:
     what = f"queue {queue}" if key is None else f"key {key} of queue {queue}"
     done = {"queue": queue, "singleton_key": key, "is_paused": is_paused}
-    print_done(done, f"{what} {'is paused' if is_paused else 'is resumed'}", as_json)
+    if was_so:
+        print_unchanged(done, f"{what} is {'already' if is_paused else 'not'} paused", as_json)
+    else:
+        print_done(done, f"{what} is {'paused' if is_paused else 'resumed'}", as_json)
 
 
 def paused(
@@ -333,6 +372,10 @@ def paused(
     with client_of(dsn) as client:
         rows = client.list_paused_keys(queue, limit, after)
     print_rows(rows, ["queue", "singleton_key", "paused_at"], as_json, "no key is paused")
+    if rows:
+        last = rows[-1]
+        more = suggested("queue paused", last.queue, options=["--after", last.singleton_key])
+        say_if_full(rows, limit, f"{more} continues in the last queue")
 
 
 def drop(

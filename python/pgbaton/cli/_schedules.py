@@ -7,6 +7,7 @@ from typing import Annotated, Any, TypeAlias
 
 import typer
 
+from pgbaton._client.sync.before import is_schedule_paused
 from pgbaton.cli._errors import fail
 from pgbaton.cli._io import (
     AsJson,
@@ -18,6 +19,7 @@ from pgbaton.cli._io import (
     print_answer,
     print_done,
     print_rows,
+    print_unchanged,
 )
 from pgbaton.cli._payload import read_json
 from pgbaton.cli._text import when
@@ -101,9 +103,15 @@ def disable(name: Name, dsn: Dsn = "", as_json: AsJson = False) -> None:
 
 def _pause(name: str, dsn: str, as_json: bool, paused: bool) -> None:
     with client_of(dsn) as client:
+        was_paused = is_schedule_paused(client, name)
         next_run_at = client.pause_schedule(name, paused)
-    said = f"{name} is disabled" if paused else f"{name} runs {when(next_run_at)}: {next_run_at}"
-    print_done({"name": name, "next_run_at": next_run_at}, said, as_json)
+    done = {"name": name, "next_run_at": next_run_at}
+    runs = f"runs {when(next_run_at)}: {next_run_at}"
+    if was_paused == paused:
+        state = "disabled" if paused else f"enabled, and {runs}"
+        print_unchanged(done, f"{name} is already {state}", as_json)
+    else:
+        print_done(done, f"{name} {'is disabled' if paused else runs}", as_json)
 
 
 def delete(name: Name, yes: Yes = False, dsn: Dsn = "", as_json: AsJson = False) -> None:

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import suppress
 from types import SimpleNamespace
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
-import psycopg
 import typer
 
-from pgbaton._util.text import printable
+from pgbaton._client.sync.before import NO_LIMITS, TenantState, tenant_state
+from pgbaton._client.sync.tenant_counts import COUNTS, failures_of, lower_bounds, troubled
+from pgbaton._util.text import shell_word
 from pgbaton.cli._errors import say
 from pgbaton.cli._instead import hint_at_held_jobs, hint_at_other_pauses
 from pgbaton.cli._io import (
@@ -21,11 +21,12 @@ from pgbaton.cli._io import (
     print_done,
     print_json,
     print_rows,
+    print_unchanged,
+    say_if_full,
     transaction_of,
 )
-from pgbaton.cli._text import duration, when
-from pgbaton.errors import NotPermitted
-from pgbaton.models import TenantFailures, TenantInfo, TenantMode
+from pgbaton.cli._text import Count, duration, when
+from pgbaton.models import ListedTenantFailures, TenantInfo, TenantMode
 
 COLUMNS = [
     "name",
@@ -88,74 +89,107 @@ def tenants(
         raise typer.BadParameter("pass either --pause or --resume")
     if has_limits and clear_limits:
         raise typer.BadParameter("pass either limits or --clear-limits")
-    done = []
-    before = _limits_in_force(dsn, queue, tenant) if has_limits and tenant is not None else None
-    with transaction_of(dsn) as client:
+    if enabled is None and pause is None and not (has_limits or clear_limits or resume):
+        _list(dsn, queue, tenant, after, limit, as_json)
+        return
+    with client_of(dsn) as reader:  # a refused read must not abort the changes
+        before = tenant_state(reader, queue, tenant)
+        with transaction_of(dsn) as client:
+            if enabled is not None:
+                client.set_tenant_mode(queue, enabled)
+            if has_limits or clear_limits:
+                client.set_tenant_limits(queue, tenant, *limits)
+            if tenant is not None and pause is not None:
+                client.pause_tenant(queue, tenant, pause)
+            if tenant is not None and resume:
+                client.resume_tenant(queue, tenant)
+        now = tenant_state(reader, queue, tenant)
+        effects = []
         if enabled is not None:
-            client.set_tenant_mode(queue, enabled)
-            done.append(f"tenants are {'on' if enabled else 'off'}")
+            effects.append(_of_mode(before, now, enabled))
         if has_limits or clear_limits:
-            client.set_tenant_limits(queue, tenant, *limits)
-            which = "default limits of tenants" if tenant is None else f"limits of tenant {tenant}"
-            done.append(f"the {which} are {'set' if has_limits else 'removed'}")
-        if tenant is not None and pause is not None:
-            client.pause_tenant(queue, tenant, pause)
-            done.append(f"tenant {tenant} is paused")
-        if tenant is not None and resume:
-            client.resume_tenant(queue, tenant)
-            done.append(f"tenant {tenant} is resumed")
-        if not done:
-            mode = client.get_tenant_mode(queue)
-            rows = client.list_tenants(queue, after, limit, tenant)
-    if done:
-        sentence = printable(f"queue {queue}: {', '.join(done)}")
-        print_done({"queue": queue, "tenant": tenant}, sentence, as_json)
-        if enabled is False:
+            effects.append(_of_limits(before, now, tenant, has_limits))
+        if pause is not None or resume:
+            effects.append(_of_pause(before, now, tenant, resume))
+        report = print_done if any(effect.is_change for effect in effects) else print_unchanged
+        said = ", ".join(effect.text for effect in effects)
+        report({"queue": queue, "tenant": tenant}, f"queue {queue}: {said}", as_json)
+        if enabled is False and (before is None or before.mode.has_tenants):
             say(
                 "note: any pauses and limits of tenants are removed, so the jobs that they held can"
                 " start now; --on does not restore them",
                 "yellow",
             )
-        for note in _lifted(before, max_running, rate_count):
-            say(printable(f"note: tenant {tenant} {note}"), "yellow")
+        if has_limits and tenant is not None and before is not None:
+            for note in _lifted(before.info or before.mode, max_running, rate_count):
+                say(f"note: tenant {tenant} {note}", "yellow")
         if tenant is not None and resume:
-            with client_of(dsn) as client:
-                hint_at_other_pauses(client, queue, "tenant")
-                hint_at_held_jobs(client, {"queue": queue, "tags": [f"tenant:{tenant}"]})
-        return
-    failures = _failures(dsn, queue, rows)
-    if as_json:
-        print_json({"mode": mode, "tenants": rows, "failures": list(failures.values())})
-    else:
-        _print(mode, rows, failures, limit)
+            hint_at_other_pauses(reader, queue, "tenant")
+            hint_at_held_jobs(reader, {"queue": queue, "tags": [f"tenant:{tenant}"]})
 
 
-def _failures(dsn: str, queue: str, rows: list[TenantInfo]) -> dict[str, TenantFailures]:
-    """Those of the listed tenants, by name; none before an upgrade."""
-    names = {row.name for row in rows}
-    with client_of(dsn) as client, suppress(psycopg.errors.UndefinedFunction):
-        return {one.name: one for one in client.tenant_failures(queue) if one.name in names}
-    return {}
+class Effect(NamedTuple):
+    """What one option did. If the role may not read the state, it counts as a change."""
+
+    is_change: bool
+    text: str
 
 
-def _limits_in_force(dsn: str, queue: str, tenant: str) -> TenantInfo | TenantMode | None:
-    """None if the role may change the limits but not read them."""
-    with client_of(dsn) as client, suppress(NotPermitted, psycopg.errors.InsufficientPrivilege):
-        return next(iter(client.list_tenants(queue, tenant=tenant)), client.get_tenant_mode(queue))
-    return None
+def _of_mode(before: TenantState | None, now: TenantState | None, enabled: bool) -> Effect:
+    word = "on" if enabled else "off"
+    is_same = (
+        before
+        and now
+        and (
+            (before.mode.has_tenants, before.mode.ignores_tenants)
+            == (now.mode.has_tenants, now.mode.ignores_tenants)
+        )
+    )
+    return Effect(not is_same, f"tenants are {'already ' if is_same else ''}{word}")
+
+
+def _of_limits(
+    before: TenantState | None, now: TenantState | None, tenant: str | None, has_limits: bool
+) -> Effect:
+    if before is None or now is None or before.own_limits != now.own_limits:
+        which = "default limits of tenants" if tenant is None else f"limits of tenant {tenant}"
+        return Effect(True, f"the {which} are {'set' if has_limits else 'removed'}")
+    if tenant is None:
+        which = (
+            "no default limits" if now.own_limits == NO_LIMITS else "these default limits already"
+        )
+        return Effect(False, f"tenants have {which}")
+    if now.info is None:
+        return Effect(False, f"there is no tenant {tenant}")
+    which = "no limits of its own" if now.own_limits == NO_LIMITS else "these limits already"
+    return Effect(False, f"tenant {tenant} has {which}")
+
+
+def _of_pause(
+    before: TenantState | None, now: TenantState | None, tenant: str | None, resume: bool
+) -> Effect:
+    is_over = now is not None and now.paused_until is None and not resume  # a very short pause
+    if before is None or now is None or before.paused_until != now.paused_until or is_over:
+        return Effect(True, f"tenant {tenant} is {'resumed' if resume else 'paused'}")
+    if not resume:
+        ends = when(now.paused_until)
+        return Effect(False, f"tenant {tenant} already has a longer pause, which ends {ends}")
+    return Effect(
+        False, f"tenant {tenant} is not paused" if now.info else f"there is no tenant {tenant}"
+    )
 
 
 def _lifted(
-    before: TenantInfo | TenantMode | None, max_running: int | None, rate_count: int | None
+    before: TenantInfo | TenantMode, max_running: int | None, rate_count: int | None
 ) -> Iterator[str]:
     """A sentence for each limit that a tenant had, and that its new limits leave out."""
     why = "because its own limits replace the default and its earlier ones as a whole"
-    if before is not None and before.max_running and max_running is None:
+    if before.max_running and max_running is None:
         yield (
             f"is no longer limited to {before.max_running:,} running jobs, {why};"
             f" to keep that, repeat the command with --max-running {before.max_running}"
         )
-    if before is not None and before.rate_count and rate_count is None:
+    if before.rate_count and rate_count is None:
         yield (
             f"is no longer limited to {before.rate_count:,} starts in"
             f" {duration(before.rate_interval)}, {why}; to keep that, repeat the command with"
@@ -163,14 +197,22 @@ def _lifted(
         )
 
 
-def _print(
-    mode: TenantMode, rows: list[TenantInfo], failures: dict[str, TenantFailures], limit: int
+def _list(
+    dsn: str, queue: str, tenant: str | None, after: str | None, limit: int, as_json: bool
 ) -> None:
-    print_rows(
-        [_row(tenant, failures.get(tenant.name)) for tenant in rows], COLUMNS, False, "no tenants"
-    )
-    if len(rows) == limit:
-        say("there may be more: pass the last name as --after")
+    with client_of(dsn) as client:
+        mode = client.get_tenant_mode(queue)
+        rows = client.list_tenants(queue, after, limit, tenant)
+        failures = failures_of(client, queue, rows, after)
+    if as_json:
+        counts = {"failures": troubled(failures), "lower_bounds": lower_bounds(failures)}
+        print_json({"mode": mode, "tenants": rows, **counts})
+        return
+    print_rows(list(map(_row, rows, failures)), COLUMNS, False, "no tenants")
+    if lower_bounds(failures) or any(row.is_lower_bound for row in rows):
+        say("+ marks a count that stopped early: there may be more such jobs")
+    if rows and tenant is None:
+        say_if_full(rows, limit, f"pass --after {shell_word(rows[-1].name)}")
     if not mode.has_tenants:
         say("tenants are off in this queue: pass --on to let them take turns")
     if default := _limits(mode):
@@ -179,18 +221,17 @@ def _print(
         say(f"a handler has paused the whole queue, which resumes {when(mode.paused_until)}")
 
 
-def _row(tenant: TenantInfo, failures: TenantFailures | None) -> SimpleNamespace:
+def _row(tenant: TenantInfo, failures: ListedTenantFailures) -> SimpleNamespace:
+    counts = {n: Count(getattr(failures, n), n in failures.lower_bounds) for n in COUNTS}
     return SimpleNamespace(
         name=tenant.name,
-        backlog=f"{tenant.backlog:,}+" if tenant.is_lower_bound else tenant.backlog,
-        ready=f"{tenant.ready:,}+" if tenant.is_lower_bound else tenant.ready,
+        backlog=Count(tenant.backlog, tenant.is_lower_bound),
+        ready=Count(tenant.ready, tenant.is_lower_bound),
         running=tenant.running,
         limits=_limits(tenant) + " (own)" * tenant.has_own_limits,
         held_by=tenant.held_by,
         until=tenant.next_start_at,
-        snoozed=failures.snoozed if failures else 0,
-        retrying=failures.retrying if failures else 0,
-        failed=failures.failed if failures else 0,
+        **counts,
     )
 
 

@@ -6,6 +6,7 @@ import codecs
 import io
 import json
 import sys
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -33,6 +34,17 @@ def one_line(value: str, width: int = 60) -> str:
     """The start of a text, on one line."""
     text = " ".join(printable_lines(value).split())
     return text if len(text) <= width else text[: width - 1] + "…"
+
+
+@dataclass(frozen=True)
+class Count:
+    """A count that is marked if counting stopped early."""
+
+    value: int
+    is_lower_bound: bool
+
+    def __str__(self) -> str:
+        return f"{self.value:,}{'+' * self.is_lower_bound}"
 
 
 def duration(value: timedelta | None) -> str:
@@ -77,6 +89,8 @@ def shown(value: Any) -> str:
         return printable(", ".join(value))
     if isinstance(value, str):
         return one_line(value)
+    if isinstance(value, Count):
+        return str(value)
     if isinstance(value, int):
         return f"{value:,}"
     return one_line(json.dumps(plain(value), ensure_ascii=False))

@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
-import shlex
+import re
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Annotated
 
 import psycopg
 import typer
-from rich.table import Table
+from rich.cells import cell_len
 from rich.text import Text
 
 from pgbaton._client.failing import failing_queues
-from pgbaton._util.text import printable
+from pgbaton._util.text import printable, suggested
 from pgbaton.cli._errors import UNHEALTHY, say
+from pgbaton.cli._filters import jobs_text
 from pgbaton.cli._hints import in_commands
-from pgbaton.cli._io import AsJson, Dsn, MaybeQueue, client_of, out, print_json, print_rows
+from pgbaton.cli._io import (
+    AsJson,
+    Dsn,
+    MaybeQueue,
+    client_of,
+    out,
+    print_json,
+    print_rows,
+    say_if_full,
+)
 from pgbaton.cli._key_notes import ignored_keys
 from pgbaton.cli._tenant_notes import ignored_tenants
 from pgbaton.cli._text import one_line, when
@@ -34,6 +44,8 @@ BLOCKED_JOBS = [
     "last_error",
 ]
 STYLES = {"ok": "green", "warn": "yellow", "bad": "bold red"}
+WORD = re.compile(r""" *(?:`[^`]*`|"\w+ prepared E?'(?:[^']|'')*'"|\S)+""")
+"""What is never broken across lines: a word, or a command that may be pasted."""
 
 
 def doctor(
@@ -55,13 +67,13 @@ def doctor(
     if as_json:
         print_json(checks)
     elif findings:
-        out().print(health_table(findings))
+        print_checks(findings)
     for note in notes:  # not checks: each can be normal, and the exit code must not change
         say(f"note: {note}", "yellow")
     if not as_json:
         if findings or notes:
             out().print()
-        out().print(health_table([check for check in checks if check.status == "ok"]))
+        print_checks([check for check in checks if check.status == "ok"])
     unhealthy = {"bad", "warn"} if strict else {"bad"}
     if any(check.status in unhealthy for check in checks):
         raise typer.Exit(UNHEALTHY)
@@ -71,16 +83,16 @@ def _failing_attempts(client: Client) -> Iterator[str]:
     with suppress(psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
         causes = client.retry_causes()
         for found in failing_queues(causes):
-            jobs = "1 job" if found.jobs == 1 else f"{found.jobs:,} jobs"
+            jobs = "about " * found.is_estimate + jobs_text(found.jobs)
             cause = f"most common error: {one_line(found.error, 200)}"
             # A running job whose last attempt lost its lease may have no time of failure.
             times = filter(None, (c.last_failed_at for c in causes if c.queue == found.queue))
             last = max(times, default=None)
             age = f"; the last failure was {when(last)}" if last else ""
-            options = f"--queue {shlex.quote(found.queue)} --state retry"
+            now = suggested("job reschedule", options=["--queue", found.queue, "--state", "retry"])
             yield (
                 f"attempts are failing in queue {found.queue}: {jobs} retrying; {cause}{age}. If"
-                f" the cause is gone, `pgbaton job reschedule {options}` runs the waiting jobs now"
+                f" the cause is gone, {now} runs the waiting jobs now"
             )
 
 
@@ -90,16 +102,23 @@ def _long_waits(client: Client) -> Iterator[str]:
             yield f"queue {note.queue}: {in_commands(note.detail)}"
 
 
-def health_table(checks: list[HealthCheck]) -> Table:
-    table = Table(box=None, show_header=False, pad_edge=False)
+def print_checks(checks: list[HealthCheck]) -> None:
+    """A table whose details wrap between words. Only the terminal wraps a command that is wider."""
+    console = out()
+    status_width = max((len(check.status) for check in checks), default=0) + 2
+    name_width = max((len(check.check_name) for check in checks), default=0) + 2
     for check in checks:
-        style = STYLES.get(check.status, "")
-        table.add_row(
-            Text(check.status, style),
-            Text(printable(check.check_name)),
-            Text(printable(in_commands(check.detail))),
+        line = Text.assemble(
+            (check.status.ljust(status_width), STYLES.get(check.status, "")),
+            printable(check.check_name).ljust(name_width),
         )
-    return table
+        indent = line.cell_len
+        for word in WORD.findall(printable(in_commands(check.detail))):
+            if line.cell_len > indent and line.cell_len + cell_len(word) > console.width:
+                console.print(line, soft_wrap=True)
+                line, word = Text(" " * indent), word.lstrip(" ")
+            line.append(word)
+        console.print(line, soft_wrap=True)
 
 
 def stats(
@@ -162,6 +181,7 @@ def blocked(
         if jobs:
             waits = client.blocked_jobs(queue, limit)
             print_rows(waits, BLOCKED_JOBS, as_json, "no job waits for one that failed or is gone")
+            say_if_full(waits, limit, "pass a larger --limit")
             return
         rows = client.blocked_keys(queue, busy)
     columns = [
@@ -201,3 +221,4 @@ def audit(
         rows = client.list_audit(queue, job_id, limit, before_id)
     columns = ["id", "at", "actor", "action", "queue", "job_id", "singleton_key", "reason"]
     print_rows(rows, columns, as_json, "no audit entries")
+    say_if_full(rows, limit, "pass the last id as --before")

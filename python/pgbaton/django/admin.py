@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 import psycopg
@@ -71,13 +72,13 @@ class JobAdmin(ModelAdmin):
 
 def page_data(using: str, given: Any) -> dict[str, Any]:
     """The data of the page. A database error is shown in its place."""
-    queues: list[LiveStat] = []
+    queues: list[dict[str, Any]] = []
     jobs: list[ListedJob] = []
     following = None
     try:
         with transaction.atomic(using=using):
             ours = client(using)
-            queues = ours.live_stats(most=MAX_COUNT)
+            queues = [counts_of(queue) for queue in ours.live_stats(most=MAX_COUNT)]
             jobs, following = found(ours, given)
     except psycopg.DatabaseError as error:
         return {"queues": queues, "jobs": jobs, "problem": sentence(error)}
@@ -89,6 +90,14 @@ def page_data(using: str, given: Any) -> dict[str, Any]:
         "jobs": jobs,
         "following": None if following is None else address.urlencode(),
     }
+
+
+def counts_of(queue: LiveStat) -> dict[str, Any]:
+    """The fields of a queue, with + after a count that may lack jobs."""
+    cut = {name for name in ("scheduled", "waiting", "dlq") if getattr(queue, name) >= MAX_COUNT}
+    if queue.pending + queue.retrying + queue.recovered >= MAX_COUNT:  # they share one read
+        cut |= {"pending", "retrying"}
+    return asdict(queue) | {name: f"{getattr(queue, name)}+" for name in cut}
 
 
 def found(ours: Client, given: Any) -> tuple[list[ListedJob], str | None]:

@@ -13,6 +13,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
+from pgbaton._client.aio.before import is_already, is_schedule_paused, tenant_state
 from pgbaton._client.aio.client import AsyncClient
 from pgbaton._client.other_actions import other_actions
 from pgbaton._serde.arguments import JobSearch
@@ -37,10 +38,10 @@ async def act_on_job(request: Request) -> Response:
     """POST /ui/queues/{queue}/jobs/{id}/{action}"""
     wanted = job_id(request.path_params["id"])
     body = await read_object(request, "reason", "run_at", "priority")
-    done = await apply_action(
+    more = await apply_action(
         state_of(request).client, request.path_params["action"], queue_of(request), wanted, body
     )
-    return answer({"ok": True, "id": str(wanted)} | done)
+    return answer({"ok": True, "id": str(wanted)} | more)
 
 
 async def apply_action(
@@ -171,8 +172,10 @@ async def act_on_queue(request: Request) -> Response:
         "pause": client.pause_queue,
         "resume": client.resume_queue,
     }
-    await known(acts, request)(queue_of(request))
-    return answer({"ok": True})
+    act, queue = known(acts, request), queue_of(request)
+    was_so = await is_already(client, act == client.pause_queue, queue, None)
+    await act(queue)
+    return done(was_so)
 
 
 async def act_on_key(request: Request) -> Response:
@@ -183,8 +186,10 @@ async def act_on_key(request: Request) -> Response:
         "pause": client.pause_key,
         "resume": client.resume_key,
     }
-    await known(acts, request)(queue_of(request), text("key", body.get("key", "")))
-    return answer({"ok": True})
+    act, queue, key = known(acts, request), queue_of(request), text("key", body.get("key", ""))
+    was_so = await is_already(client, act == client.pause_key, queue, key)
+    await act(queue, key)
+    return done(was_so)
 
 
 async def act_on_tenant(request: Request) -> Response:
@@ -195,6 +200,7 @@ async def act_on_tenant(request: Request) -> Response:
         request, "tenant", "seconds", "max_running", "rate_count", "rate_interval"
     )
     tenant = text("tenant", body.get("tenant", ""))
+    before = await tenant_state(client, queue, tenant)
     match request.path_params["action"]:
         case "pause":
             await client.pause_tenant(queue, tenant, seconds_of(body, "seconds") or timedelta(0))
@@ -206,7 +212,15 @@ async def act_on_tenant(request: Request) -> Response:
             await client.set_tenant_limits(queue, tenant, *counts, interval)
         case other:
             raise HTTPException(404, f"there is no action {other!r}")
-    return answer({"ok": True})
+    now = await tenant_state(client, queue, tenant)
+    if before is None or now is None:
+        return done(None)
+    return done((before.own_limits, before.paused_until) == (now.own_limits, now.paused_until))
+
+
+def done(is_unchanged: bool | None, **more: Any) -> Response:
+    """The answer to an idempotent action. A page may be stale, so it can have had no effect."""
+    return answer({"ok": True, **more} | ({"unchanged": True} if is_unchanged else {}))
 
 
 def count_of(body: dict[str, Any], name: str) -> int | None:
@@ -244,8 +258,9 @@ async def act_on_schedule(request: Request) -> Response:
         case "run":
             return answer({"ok": True, "id": str(await client.run_schedule(name))})
         case "pause" | "resume" as action:
+            was_paused = await is_schedule_paused(client, name)
             next_run_at = await client.pause_schedule(name, action == "pause")
-            return answer({"ok": True, "next_run_at": plain(next_run_at)})
+            return done(was_paused == (action == "pause"), next_run_at=plain(next_run_at))
         case other:
             raise HTTPException(404, f"there is no action {other!r}")
 

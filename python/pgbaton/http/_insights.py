@@ -12,6 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from pgbaton._client.aio.client import AsyncClient
+from pgbaton._client.aio.tenant_counts import failures_of, lower_bounds, troubled
 from pgbaton._client.subscribers import with_subscribers
 from pgbaton.http._responses import answer, number, queue_of
 from pgbaton.http._routes import Route
@@ -101,12 +102,12 @@ async def _tenants(client: AsyncClient, queue: str, after: str | None) -> dict[s
     except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
         return None
     page = rows[:MAX_TENANTS]
-    names = {tenant.name for tenant in page}
-    failures = (await rows_or_error(client.tenant_failures(queue))).get("rows") if page else []
+    failures = (await rows_or_error(failures_of(client, queue, page, after))).get("rows")
     return {
         "mode": mode,
         "rows": page,
-        "failures": None if failures is None else [row for row in failures if row.name in names],
+        "failures": None if failures is None else troubled(failures),
+        "lower_bounds": lower_bounds(failures or []),
         "next": page[-1].name if len(rows) > len(page) else None,
     }
 

@@ -50,6 +50,12 @@ def test_the_admin_leads_to_the_jobs(browser: Any, shop: Shop) -> None:
     assert rows(text_of(browser.get(JOBS))) == [["No matching jobs."]]
 
 
+def test_counts_that_were_cut_are_marked(browser: Any, shop: Shop) -> None:
+    Client(connection=shop).enqueue_batch("mail", range(10_001))
+    assert "<td>10000+</td>" in (page := text_of(browser.get(JOBS)))
+    assert "<td>0+</td>" in page  # retries that are due would be behind the ready jobs
+
+
 def test_jobs_are_listed_and_found(browser: Any, shop: Shop) -> None:
     client = Client(connection=shop)
     mail = client.enqueue_job("mail", {"secret": 1}, job_type="<b>", singleton_key="k")

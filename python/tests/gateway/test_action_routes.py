@@ -70,3 +70,23 @@ def test_a_worker_is_released(gateway, client, queue):
     assert gateway.status("POST", "/ui/workers/release", json={}) == 400
     assert gateway.post("/ui/workers/release", {"worker": f"host/{queue}"})["released"] == 1
     assert client.get_job(job_id).state == "unknown_retry"
+
+
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [
+        ("queues/{}", {}),
+        ("queues/{}/keys", {"key": "k"}),
+        ("queues/{}/tenants", {"tenant": "a", "seconds": 3600}),
+        ("schedules/{}", {}),
+    ],
+)
+def test_an_action_without_effect_says_so(gateway, client, orders, path, body):
+    client.set_tenant_mode(orders)
+    client.create_schedule(orders, orders, "0 0 1 1 *", singleton_key="k")
+    path = f"/ui/{path.format(orders)}"
+    assert gateway.post(f"{path}/resume", body)["unchanged"]
+    assert "unchanged" not in gateway.post(f"{path}/pause", body)
+    shorter = body | {"seconds": 60} if "seconds" in body else body
+    assert gateway.post(f"{path}/pause", shorter)["unchanged"]
+    assert "unchanged" not in gateway.post(f"{path}/resume", body)

@@ -121,10 +121,14 @@ export async function doing(call, report = reporter()) {
 
 // Queues, keys, schedules ----------------------------------------------------------------------
 
+// The page may be stale: someone else has paused or resumed it, or its pause has ended.
+export const asItWas = (what, isResume) => `${what} is ${isResume ? "not" : "already"} paused; nothing was changed.`;
+
 export function pauseButton(queue, isPaused) {
   const [word, name] = isPaused ? ["Resume", "resume"] : ["Pause", "pause"];
   return button(word, atOnce(async () => {
-    await post(`ui/queues/${encodeURIComponent(queue)}/${name}`);
+    const { unchanged } = await post(`ui/queues/${encodeURIComponent(queue)}/${name}`);
+    if (unchanged) return asItWas(`Queue ${queue}`, isPaused);
     return isPaused ? `Queue ${queue} is resumed: workers get its jobs again.`
       : `Queue ${queue} is paused: running jobs can finish, and new jobs are still accepted.`;
   }), `${word} queue ${queue}`);
@@ -133,7 +137,8 @@ export function pauseButton(queue, isPaused) {
 export function pauseKeyButton(queue, key, isPaused) {
   const [word, name] = isPaused ? ["Resume key", "resume"] : ["Pause key", "pause"];
   return button(word, atOnce(async () => {
-    await post(`ui/queues/${encodeURIComponent(queue)}/keys/${name}`, { key });
+    const { unchanged } = await post(`ui/queues/${encodeURIComponent(queue)}/keys/${name}`, { key });
+    if (unchanged) return asItWas(`Key ${key}`, isPaused);
     return isPaused ? `Key ${key} is resumed: its jobs run again, in their order.`
       : `Key ${key} is paused: running jobs can finish, and new jobs are still accepted.`;
   }), `${word} ${key}`);
@@ -148,7 +153,8 @@ export function scheduleButtons(schedule, canRun) {
     return `Schedule ${name} enqueued job ${id}.`;
   });
   const pause = atOnce(async () => {
-    await post(`${path}/${change}`);
+    const { unchanged } = await post(`${path}/${change}`);
+    if (unchanged) return asItWas(`Schedule ${name}`, isPaused);
     return `Schedule ${name} is ${isPaused ? "resumed" : "paused: it enqueues no jobs until it is resumed"}.`;
   });
   return [

@@ -141,7 +141,21 @@ export const number = (value) => value.toLocaleString("en");
 export const many = (count, one, more = `${one}s`) => `${number(count)} ${count === 1 ? one : more}`;
 // From here on, counts of live jobs are estimates (estimate_live_stats).
 const ESTIMATED = 10_000;
-export const counted = (count) => (count < ESTIMATED ? number(count) : `~${count.toLocaleString("en", { maximumSignificantDigits: 2 })}`);
+const CLAIMABLE = ["pending", "retrying", "recovered"];
+export const estimated = (count) => `~${count.toLocaleString("en", { maximumSignificantDigits: 2 })}`;
+export const counted = (count) => (count < ESTIMATED ? number(count) : estimated(count));
+export const atLeast = (count, isLowerBound) => `${number(count)}${isLowerBound ? "+" : ""}`;
+
+// The sum of these fields over rows of estimate_live_stats. Ready jobs and due retries share one read, and so do dead
+// letters with and without a key. Once that read is cut, even a small count may lack jobs.
+export function liveCount(queues, fields) {
+  const sum = queues.flatMap((queue) => fields.map((field) => queue[field])).reduce((one, other) => one + other, 0);
+  const isCut = (queue, field) => (field === "blocked_keys"
+    ? queue.policy !== "standard" && Math.max(queue.dlq, queue.retrying) >= ESTIMATED
+    : CLAIMABLE.includes(field) && queue.pending + queue.retrying + queue.recovered >= ESTIMATED);
+  return sum < ESTIMATED ? atLeast(sum, queues.some((queue) => fields.some((field) => isCut(queue, field)))) : counted(sum);
+}
+
 export const manyCounted = (count, one) => `${counted(count)} ${count === 1 ? one : `${one}s`}`;
 export const clock = (instant) => new Date(instant).toLocaleString("sv-SE");
 // An instant as an input of the kind datetime-local has it, and back.

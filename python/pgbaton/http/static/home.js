@@ -1,5 +1,5 @@
 // Home: what is wrong, then queues that do something; those that do nothing are folded.
-import { $, button, counted, duration, el, keepRows, many, manyCounted, note, now, number, queueLink, rate, setCount, setText, svg } from "./dom.js";
+import { $, button, duration, el, estimated, keepRows, liveCount, many, manyCounted, note, now, number, queueLink, rate, setCount, setText, svg } from "./dom.js";
 import { askJson, isNarrowed, may } from "./gateway.js";
 import { pauseButton } from "./acts.js";
 import { withButtons, withRelativeTimes, withResumeButton } from "./explain.js";
@@ -136,15 +136,15 @@ function makeQueue(queue) {
 
 function updateQueue(row, queue) {
   const parts = [
-    queue.policy, queue.is_paused ? "paused" : null, queue.blocked_keys ? `${counted(queue.blocked_keys)} blocked` : null,
+    queue.policy, queue.is_paused ? "paused" : null, queue.blocked_keys ? `${liveCount([queue], ["blocked_keys"])} blocked` : null,
     ...limitWords(limits?.get(queue.queue)),
   ];
   setText($(".sub", row), parts.filter(Boolean).join(" · "));
   DOING.forEach((name, n) => {
-    const amount = name === "retrying" ? queue.retrying + queue.recovered : queue[name];
+    const amount = liveCount([queue], name === "retrying" ? ["retrying", "recovered"] : [name]);
     const cell = row.cells[n + 1];
-    setText(cell, counted(amount));
-    cell.className = `number${amount === 0 ? " zero" : name === "dlq" ? " bad" : ""}`;
+    setText(cell, amount);
+    cell.className = `number${amount === "0" || amount === "0+" ? " zero" : name === "dlq" ? " bad" : ""}`;
   });
   const [rateCell, ageCell, actions] = [row.cells[7], row.cells[8], row.cells[9]];
   const into = rates(queue.queue, 1);
@@ -237,8 +237,9 @@ function showNotes(notes) {
   list.replaceChildren(...texts.map(([queue, text]) => el("li", {}, queueLink(queue), text)));
 }
 
-export function failingText({ jobs, error }) {
-  return `attempts are failing, ${manyCounted(jobs, "job")} retrying · most common error: ${error.replace(/^(.{200}).+/su, "$1…")}`;
+export function failingText({ jobs, error, is_estimate: isEstimate }) {
+  const count = isEstimate ? `${estimated(jobs)} jobs` : many(jobs, "job");
+  return `attempts are failing, ${count} retrying · most common error: ${error.replace(/^(.{200}).+/su, "$1…")}`;
 }
 
 function troubleOf(queue, failing) {

@@ -113,7 +113,7 @@ function draw(view) {
   $("#key-more-earlier").hidden = view.isSearching || !view.hasMore;
   const left = key.waiting_count - waiting.length;
   $("#key-more-waiting").hidden = left <= 0 || view.limit >= MAX_WAITING;
-  setText($("#key-more-waiting"), `Show more of the ${many(left, "other waiting job")}`);
+  setText($("#key-more-waiting"), `Show more of the ${key.waiting_count >= MAX_COUNTED ? `${number(left)}+ other waiting jobs` : many(left, "other waiting job")}`);
   for (const time of $("#key").querySelectorAll("time")) setTime(time, time.dateTime);
 }
 

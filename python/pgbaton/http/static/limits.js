@@ -49,7 +49,8 @@ export function limitsButton({ queue, policy }, limitOf) {
       ));
       if (given === null) return;
       try {
-        return report(words(queue, await setLimits(queue, given)));
+        const before = await askJson(address(queue)).catch(() => null); // the picture may be stale
+        return report(words(queue, before, await setLimits(queue, given)));
       } catch (error) {
         text = `Not set: ${error.message}`;
       }
@@ -61,7 +62,8 @@ function filledIn(limit) {
   return Object.fromEntries(FIELDS.map(({ name, column }) => [name, String(limit?.[column] ?? "")]));
 }
 
-const setLimits = (queue, given) => askJson(`./${encodeURIComponent(queue)}/api/queue/limits`, {
+const address = (queue) => `./${encodeURIComponent(queue)}/api/queue/limits`;
+const setLimits = (queue, given) => askJson(address(queue), {
   method: "PUT",
   headers: { "Content-Type": "application/json" },
   body: JSON.stringify(Object.fromEntries(Object.entries(given).map(([name, text]) => [name, sent(name, text)]))),
@@ -73,6 +75,10 @@ function sent(name, text) {
   return name.endsWith("Interval") ? Math.round(1000 * Number(text)) : Number(text);
 }
 
-function words(queue, set) {
-  return FIELDS.every(({ name }) => set[name] === null) ? `Queue ${queue} has no limits.` : `The limits of queue ${queue} are set.`;
+function words(queue, before, set) {
+  const isNone = FIELDS.every(({ name }) => set[name] === null);
+  if (FIELDS.every(({ name }) => set[name] === before?.[name])) {
+    return `Queue ${queue} has ${isNone ? "no limits" : "these limits already"}; nothing was changed.`;
+  }
+  return isNone ? `Queue ${queue} has no limits.` : `The limits of queue ${queue} are set.`;
 }

@@ -1,5 +1,5 @@
 // One queue: its counts, charts of its history, tenants, busiest keys, workers and settings.
-import { $, counted, duration, el, jobLink, keepRows, keyLink, note, number, rate, setText, setTime, stateBadge, turns } from "./dom.js";
+import { $, duration, el, jobLink, keepRows, keyLink, liveCount, note, number, rate, setText, setTime, stateBadge, turns } from "./dom.js";
 import { askJson } from "./gateway.js";
 import { timeChart } from "./charts.js";
 import { failingText, offerActions } from "./home.js";
@@ -25,9 +25,9 @@ const CHARTS = [
 ];
 // The states that a tile links to, its count, and which part of them that is.
 const COUNTS = [
-  ["pending", (live) => live.pending, "ready"], ["pending", (live) => live.scheduled, "scheduled"],
-  ["waiting", (live) => live.waiting], ["active,cancelling", (live) => live.processing],
-  ["retry,unknown_retry", (live) => live.retrying + live.recovered], ["failed", (live) => live.dlq],
+  ["pending", ["pending"], "ready"], ["pending", ["scheduled"], "scheduled"],
+  ["waiting", ["waiting"]], ["active,cancelling", ["processing"]],
+  ["retry,unknown_retry", ["retrying", "recovered"]], ["failed", ["dlq"]],
 ];
 const turn = turns();
 let charts = [];
@@ -64,8 +64,8 @@ export function showQueue(latest) {
 function showCounts() {
   const live = picture?.queues.rows?.find((row) => row.queue === queue);
   if (live === undefined) return;
-  const counts = [...COUNTS.map(([, count]) => count(live)), live.blocked_keys];
-  $("#queue-counts").querySelectorAll("b").forEach((where, n) => setText(where, counted(counts[n])));
+  const fields = [...COUNTS.map(([, some]) => some), ["blocked_keys"]];
+  $("#queue-counts").querySelectorAll("b").forEach((where, n) => setText(where, liveCount([live], fields[n])));
   const limit = picture.limits.rows?.find((row) => row.queue === queue);
   setText($("#queue-summary"), [live.policy, live.is_paused && "paused", ...limitWords(limit)].filter(Boolean).join(" · "));
   const failing = picture.failing?.find((row) => row.queue === queue);

@@ -1,5 +1,5 @@
 // The job list's tabs: one for each group of states, with its count in the chosen queue.
-import { $, counted, el, number, setText } from "./dom.js";
+import { $, el, liveCount, number, setText } from "./dom.js";
 import { groupTitle } from "./states.js";
 
 // A tab's states, the part of the picture that counts them, and the fields to add up.
@@ -15,6 +15,8 @@ const TABS = [
 ];
 let picture = null;
 let filter = new URLSearchParams();
+
+const total = (rows, fields) => number(rows.flatMap((row) => fields.map((field) => row[field])).reduce((one, other) => one + other, 0));
 
 export function startTabs(choose) {
   $("#tabs").append(...TABS.map(([states, part]) => el(
@@ -36,7 +38,6 @@ export function showTabs(shown) {
     const tab = $("#tabs").children[n];
     tab.setAttribute("aria-pressed", String(states === (filter.get("state") ?? "")));
     const rows = isCounted && picture?.[part]?.rows?.filter((row) => row.queue === (filter.get("queue") ?? row.queue));
-    const sum = rows ? rows.flatMap((row) => fields.map((field) => row[field])).reduce((one, other) => one + other, 0) : null;
-    setText($(".count", tab), sum === null ? "" : (part === "queues" ? counted : number)(sum));
+    setText($(".count", tab), rows ? (part === "queues" ? liveCount : total)(rows, fields) : "");
   });
 }

@@ -1,5 +1,5 @@
 // What may be done to a tenant: pause, resume and limit.
-import { atOnce, doing } from "./acts.js";
+import { asItWas, atOnce, doing } from "./acts.js";
 import { confirmed } from "./asking.js";
 import { button, duration, number } from "./dom.js";
 import { may, post } from "./gateway.js";
@@ -38,13 +38,15 @@ async function pause(queue, name) {
   if (given === null) return;
   const seconds = 60 * Number(given.minutes);
   await doing(async () => {
-    await act(queue, name, "pause", { seconds });
+    const { unchanged } = await act(queue, name, "pause", { seconds });
+    if (unchanged) return `Tenant ${name} already has a longer pause; nothing was changed.`;
     return `Tenant ${name} is paused for ${duration(seconds)}.`;
   });
 }
 
 async function resume(queue, { name, retrying }) {
-  await act(queue, name, "resume");
+  const { unchanged } = await act(queue, name, "resume");
+  if (unchanged) return asItWas(`Tenant ${name}`, true);
   const rest = retrying ? " Its retrying jobs keep their delay: to run them now, open them and use Reschedule all." : "";
   return `Tenant ${name} is resumed.${rest}`;
 }
@@ -59,8 +61,8 @@ async function limit(queue, tenant) {
     if (given === null) return;
     const limits = Object.fromEntries(LIMITS.map(({ name }) => [name, given[name] === "" ? null : Number(given[name])]));
     try {
-      await act(queue, tenant.name, "limits", limits);
-      return doing(() => limitsSet(tenant, limits));
+      const { unchanged } = await act(queue, tenant.name, "limits", limits);
+      return doing(() => (unchanged ? `Tenant ${tenant.name} has these limits already; nothing was changed.` : limitsSet(tenant, limits)));
     } catch (error) {
       text = `Not set: ${error.message}`;
     }

@@ -1,5 +1,5 @@
 // The tenants of a queue, a page at a time, and the pause that a handler has put on the whole queue.
-import { $, counted, el, keepRows, number, relative, setText } from "./dom.js";
+import { $, atLeast, el, keepRows, number, relative, setText } from "./dom.js";
 import { may } from "./gateway.js";
 import { limitText, tenantButtons } from "./tenant_acts.js";
 
@@ -25,8 +25,10 @@ export function showTenants(queue, found) {
   $("#tenants-previous").disabled = starts.length === 0;
   $("#tenants-next").disabled = next === null;
   const failures = new Map(found.failures?.map((one) => [one.name, one]));
-  const none = found.failures ? { retrying: 0, failed: 0 } : {}; // unknown before an upgrade
-  const rows = found.rows.map((tenant) => ({ ...tenant, ...(failures.get(tenant.name) ?? none), queue }));
+  const none = found.failures ? { retrying: 0, failed: 0 } : {}; // unknown to a role that may not read them
+  const cut = new Map(Object.entries(found.lower_bounds));
+  const rows = found.rows.map((tenant) => ({ ...tenant, ...(failures.get(tenant.name) ?? none), cut: cut.get(tenant.name) ?? [], queue }));
+  $("#tenants-cut").hidden = cut.size === 0 && !rows.some((tenant) => tenant.is_lower_bound);
   keepRows($("#queue-tenants table"), rows, ({ name }) => JSON.stringify([queue, name]), makeTenant, updateTenant);
 }
 
@@ -43,25 +45,27 @@ function makeTenant(tenant) {
   return el("tr", {}, name, ...counts, el("td"), el("td"), el("td", { class: "actions" }));
 }
 
-function setFailures(cell, tenant, count, state) {
-  const text = count === undefined ? "" : counted(count);
-  if (cell.textContent !== text) cell.replaceChildren(count ? jobsLink(tenant, text, state) : text);
+const countOf = (tenant, field) => atLeast(tenant[field], tenant.cut.includes(field));
+
+function setFailures(cell, tenant, field, state) {
+  const count = tenant[field];
+  const text = count === undefined ? "" : countOf(tenant, field);
+  if (cell.textContent !== text) cell.replaceChildren(count || tenant.cut.includes(field) ? jobsLink(tenant, text, state) : text);
   cell.classList.toggle("bad", count > 0);
 }
 
 function updateTenant(row, tenant) {
   row.tenant = tenant;
-  const more = tenant.is_lower_bound ? "+" : "";
   const until = tenant.next_start_at === null ? "" : `, resumes ${relative(tenant.next_start_at)}`;
   const status = [
-    tenant.held_by && HELD_BY[tenant.held_by] + until, tenant.snoozed && `${counted(tenant.snoozed)} snoozed`,
+    tenant.held_by && HELD_BY[tenant.held_by] + until, tenant.snoozed && `${countOf(tenant, "snoozed")} snoozed`,
     tenant.retrying && "jobs are retrying", tenant.failed && "jobs have failed",
   ];
-  setText(row.cells[1], number(tenant.backlog) + more);
-  setText(row.cells[2], number(tenant.ready) + more);
+  setText(row.cells[1], atLeast(tenant.backlog, tenant.is_lower_bound));
+  setText(row.cells[2], atLeast(tenant.ready, tenant.is_lower_bound));
   setText(row.cells[3], number(tenant.running));
-  setFailures(row.cells[4], tenant, tenant.retrying, "retry,unknown_retry");
-  setFailures(row.cells[5], tenant, tenant.failed, "failed");
+  setFailures(row.cells[4], tenant, "retrying", "retry,unknown_retry");
+  setFailures(row.cells[5], tenant, "failed", "failed");
   setText(row.cells[6], limitText(tenant) + (tenant.has_own_limits ? " (own)" : ""));
   setText(row.cells[7], status.filter(Boolean).join(" · "));
   const actions = row.cells[8];

@@ -40,3 +40,37 @@ def test_a_queue_without_tenants_shows_only_its_own_pause(page, client, queue):
     expect(page.get_by_text("A handler has paused this queue. It resumes in")).to_be_visible()
     expect(page.locator("#queue-tenants")).to_be_hidden()
     client.resume_queue(queue)
+
+
+def test_counts_that_were_cut_are_marked(page, client, queue):
+    def cut(route):
+        found = route.fetch().json()
+        found["tenants"]["lower_bounds"] = {"a": ["failed"]}
+        route.fulfill(json=found)
+
+    client.update_queue(queue, policy="fifo")
+    client.set_tenant_mode(queue)
+    client.enqueue_batch(queue, range(10_000), map(str, range(10_000)), tenant="a")
+    page.route("**/overview*", cut)
+    # Retries that are due would be behind these ready jobs.
+    expect(row(page, "queues", queue).locator("[data-label=Retrying]")).to_have_text("0+")
+    row(page, "queues", queue).get_by_role("link", name=queue).click()
+    view = page.locator("#queue-tenants")
+    expect(view.locator("[data-label=Retrying]")).to_have_text("0")
+    expect(view.locator("[data-label=Failed]")).to_have_text("0+")
+    expect(view.get_by_text("a count that stopped early")).to_be_visible()
+
+
+def test_a_stale_button_reports_no_success(page, client, queue):
+    client.set_tenant_mode(queue)
+    client.enqueue_job(queue, tenant="a")
+    client.pause_tenant(queue, "a", "1 hour")
+    row(page, "queues", queue).get_by_role("link", name=queue).click()
+
+    def after_another_operator(route):
+        client.resume_tenant(queue, "a")
+        route.continue_()
+
+    page.route("**/tenants/resume", after_another_operator)
+    page.get_by_role("button", name="Resume tenant a").click()
+    expect(page.locator("#said")).to_have_text("Tenant a is not paused; nothing was changed.")

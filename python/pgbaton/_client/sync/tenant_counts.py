@@ -1,0 +1,53 @@
+# Written by make sync from _client/aio: change it there.
+"""The failures of a page of tenants, as the command line and the dashboard show them."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import psycopg
+
+from pgbaton._client.sync.client import Client
+from pgbaton.models import ListedTenantFailures, TenantFailures, TenantInfo
+
+COUNTS = ("retrying", "failed", "snoozed")
+
+
+def failures_of(
+    client: Client, queue: str, page: list[TenantInfo], after: str | None
+) -> list[ListedTenantFailures]:
+    """A row for each tenant of the page that follows `after`. What is unknown is at least 0."""
+    if not page:
+        return []
+    only = page[0].name if len(page) == 1 else None
+    listed: dict[str, ListedTenantFailures] = {}
+    unmarked: dict[str, TenantFailures] = {}
+    try:
+        rows = client.list_tenant_failures(queue, after, len(page), only)
+        listed = {row.name: row for row in rows}
+    except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
+        # An older database, or older grants. These rows do not say what was cut.
+        with suppress(psycopg.errors.UndefinedFunction):
+            unmarked = {row.name: row for row in client.tenant_failures(queue)}
+    return [
+        listed.get(tenant.name) or _at_least(unmarked.get(tenant.name), tenant.name)
+        for tenant in page
+    ]
+
+
+def _at_least(row: TenantFailures | None, name: str) -> ListedTenantFailures:
+    row = row or TenantFailures(name, 0, 0, 0)
+    return ListedTenantFailures(name, row.retrying, row.failed, row.snoozed, list(COUNTS))
+
+
+def troubled(rows: list[ListedTenantFailures]) -> list[TenantFailures]:
+    """The rows as tenant_failures has them."""
+    return [
+        TenantFailures(row.name, row.retrying, row.failed, row.snoozed)
+        for row in rows
+        if row.retrying or row.failed or row.snoozed
+    ]
+
+
+def lower_bounds(rows: list[ListedTenantFailures]) -> dict[str, list[str]]:
+    return {row.name: row.lower_bounds for row in rows if row.lower_bounds}
