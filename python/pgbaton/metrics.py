@@ -323,7 +323,7 @@ def top_keys(keys: list[FifoStat]) -> Iterator[Metric]:
 
 def worker_gauges(workers: list[WorkerInfo]) -> Iterator[Metric]:
     alive = [w for w in workers if w.heartbeat_at is not None and not w.is_silent]
-    stale = [w for w in workers if w not in alive and w.running_jobs]
+    stale = [w for w in workers if (w.heartbeat_at is None or w.is_silent) and w.running_jobs]
     yield GaugeMetricFamily(
         "pgbaton_workers", "Workers with a heartbeat in the last two minutes.", len(alive)
     )

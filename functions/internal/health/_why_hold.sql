@@ -101,7 +101,7 @@ begin
         )
         when 'busy workers' then v_claimable || ', but the workers that take it are busy: at capacity, or above '
             'max_memory. Add workers or capacity, or set queue_capacity if another queue fills them.'
-            || concat(' ' || pgbaton._why_busy(job, queue))
+            || concat(' ' || pgbaton._why_workers_busy(job))
         when 'idle workers' then v_claimable || '. A worker subscribes to it, but has not claimed it. If that lasts, '
             'its log says whether it is stopping, above max_memory or cut off.'
         when 'next claim' then v_claimable || format(

@@ -9,16 +9,18 @@ begin
         return;
     end if;
     return query
-    with lists as materialized (
+    with entries as materialized (
+        select distinct p.tags, p.queue_ids, n.* from pgbaton._worker_pools(at) as p
+        cross join lateral jsonb_to_recordset(p.subscriptions) as n (
+            queue text, job_type text, "except" text[], min_jobs integer, jobs_per_key integer, max_wait interval
+        )
+    ), lists as materialized (
         select
-            l.queue_id, e.tags, e.job_type, e.except, e.min_jobs, e.jobs_per_key, e.max_wait, array_agg(l.id) as ids
-        from pgbaton._subscribable_lanes(lane_ids) as l
-        inner join (
-            select distinct p.tags, p.queue_ids, n.* from pgbaton._worker_pools(at) as p
-            cross join lateral jsonb_to_recordset(p.subscriptions) as n (
-                queue text, job_type text, "except" text[], min_jobs integer, jobs_per_key integer, max_wait interval
-            )
-        ) as e on array[e.queue, e.job_type] = l.pair
+            l.queue_id, e.tags, e.job_type, e.except, e.min_jobs, e.jobs_per_key, e.max_wait, array_agg(i.id) as ids
+        from pgbaton._lane_kinds(lane_ids, array(select distinct unnest(n.tags) from entries as n)) as l
+        cross join lateral pgbaton._subscription_pairs(l.queue_id, l.job_type) as k
+        inner join entries as e on array[e.queue, e.job_type] = k.pair
+        cross join lateral unnest(l.ids) as i (id)
         where case when e.queue_ids = '{}' or l.queue_id = any (e.queue_ids) then
             e.tags <@ l.tags and (l.job_type = any (e.except)) is not true
         end

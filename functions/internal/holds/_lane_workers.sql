@@ -7,19 +7,23 @@ language plpgsql stable
 as $$
 begin
     return query
-    with pools as materialized (select p.* from pgbaton._worker_pools(at) as p),
-    subscribed as (
-        select
-            l.id, l.queue_id, l.tags,
-            array_agg(e.pool order by e.pool) filter (where e.pool is not null) as pools
-        from pgbaton._subscribable_lanes(lane_ids) as l
+    with heartbeats as materialized (select p.* from pgbaton._worker_pools(at) as p),
+    pools as materialized (  -- small enough to be read for each lane
+        select h.pool, h.worker_ids, h.tags, h.queue_ids, h.subscriptions is not null as has_subscriptions
+        from heartbeats as h
+    ), subscribed as (
+        select l.ids, l.queue_id, l.tags, range_agg(e.pools) as pools
+        from pgbaton._lane_kinds(lane_ids, array(select distinct unnest(p.tags) from pools as p)) as l
+        cross join lateral pgbaton._subscription_pairs(l.queue_id, l.job_type) as k
         left join (
-            select p.pool, array[n.queue, n.job_type] as pair, n.except from pools as p
+            select array[n.queue, n.job_type] as pair, n.except, range_agg(int4range(p.pool, p.pool + 1)) as pools
+            from heartbeats as p
             cross join lateral jsonb_to_recordset(p.subscriptions) as n (queue text, job_type text, "except" text[])
-        ) as e on e.pair = l.pair and (l.job_type = any (e.except)) is not true
-        group by l.id, l.queue_id, l.tags
+            group by n.queue, n.job_type, n.except
+        ) as e on e.pair = k.pair and (l.job_type = any (e.except)) is not true
+        group by l.ids, l.queue_id, l.tags
     ), alike as (
-        select array_agg(l.id) as ids, v.takes, v.hold
+        select jsonb_agg(l.ids) as ids, v.takes, v.hold
         from subscribed as l
         cross join lateral (
             select
@@ -35,16 +39,16 @@ begin
                 select n.pool, s.*, case when s.is_allowed then s.subscribes and n.tags <@ l.tags end as takes
                 from pools as n
                 cross join lateral (
-                    select n.queue_ids = '{}' or l.queue_id = any (n.queue_ids), case
-                        when n.subscriptions is not null
-                            then coalesce(l.pools[width_bucket(n.pool, l.pools)] = n.pool, false)
-                    end
+                    select
+                        n.queue_ids = '{}' or l.queue_id = any (n.queue_ids),
+                        case when n.has_subscriptions then coalesce(l.pools @> n.pool, false) end
                 ) as s (is_allowed, subscribes)
+                offset 0
             ) as p
         ) as v
         group by v.takes, v.hold
     )
-    select a.ids, (
+    select array(select jsonb_path_query(a.ids, '$[*][*]')::integer), (
         -- Of a name that several roles use, the last value counts.
         select coalesce(jsonb_object_agg(w.id, a.takes[w.pool] order by a.takes[w.pool]), '{}')
         from (select p.pool, unnest(p.worker_ids) as id from pools as p where a.takes[p.pool] is not null) as w

@@ -45,8 +45,8 @@ begin
         where s.id >= v_floor and (s.asleep_until > at - interval '2 seconds' or s.expected_by > at)
         group by 2, s.queue_ids, s.limited_ids, s.job_types, s.types_by_queue, s.tags
     )
-    select l.id, h.hold, case
-        when l.limited_by is not null and h.hold in ('busy workers', 'other jobs', 'other tags') then (
+    select i.id, h.hold, case
+        when i.limited_by is not null and h.hold in ('busy workers', 'other jobs', 'other tags') then (
             select case
                 when bool_or(coalesce((w.takers -> r.worker_id)::boolean, r.job_type = l.job_type)) then null
                 when bool_or(r.has_live) then h.hold
@@ -54,11 +54,11 @@ begin
                 when exists (
                     select from sleepers as s
                     where case when s.is_expected and l.queue_id = any (s.limited_ids) then pgbaton._has_jobs_for(
-                        l.queue_id, l.limited_by, s.job_types, s.types_by_queue, s.tags
+                        l.queue_id, i.limited_by, s.job_types, s.types_by_queue, s.tags
                     ) end
                 ) then h.hold
             end
-            from jsonb_to_recordset(v_holders -> pgbaton._tenant_key(l.queue_id, l.limited_by))
+            from jsonb_to_recordset(v_holders -> pgbaton._tenant_key(l.queue_id, i.limited_by))
                 as r (worker_id text, job_type text, has_live boolean)
         )
     end
@@ -67,12 +67,7 @@ begin
         from pgbaton._lane_workers(lane_ids, at) as n
         offset 0
     ) as w
-    cross join lateral unnest(w.ids) as i (id)
-    cross join lateral (
-        select n.id, n.queue_id, n.job_type, n.tags, limits ->> n.id::text as limited_by from pgbaton.lane as n
-        where n.id = i.id
-        offset 0
-    ) as l
+    cross join lateral pgbaton._lane_kinds(w.ids, array(select distinct unnest(s.tags) from sleepers as s)) as l
     cross join lateral (
         select case
             when bool_or(case when s.has_offer and not m.matches and l.queue_id = any (s.limited_ids) then
@@ -95,6 +90,7 @@ begin
         ) as m (matches)
         where s.is_asleep
         offset 0
-    ) as h;
+    ) as h
+    cross join lateral (select u.id, limits ->> u.id::text as limited_by from unnest(l.ids) as u (id)) as i;
 end;
 $$;

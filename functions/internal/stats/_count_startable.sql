@@ -7,6 +7,7 @@ as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_event_floor constant bigint := pgbaton._event_floor();
+    v_has_key_rate boolean := false;
     v_room bigint;
     v_lanes pgbaton.lanes;
     v_due jsonb;  -- by tenant
@@ -16,12 +17,17 @@ begin
     if queue.is_paused or v_room = 0 then
         return 0;
     end if;
-    v_due := pgbaton._due_by_tenant(queue.id, most, v_now);
+    if queue.is_limited then
+        v_has_key_rate := exists (
+            select from pgbaton.queue_limit as l where l.queue_id = (queue).id and l.kind in ('key_rate', 'key_burst')
+        );
+    end if;
+    v_due := pgbaton._due_jobs_by_tenant(queue.id, most, v_has_key_rate, v_now);
     v_lanes := pgbaton._lane_starts(array[queue.id], null, null, '{}', v_event_floor);
     select coalesce((v_due -> '')::bigint, 0) + coalesce(sum(c.jobs), 0) into v_jobs
     from (
         select s.jobs from unnest(v_lanes.lane_ids, v_lanes.starts) as l (id, start)
-        cross join lateral pgbaton._startable_spans(queue, l.id, l.start, v_room) as s
+        cross join lateral pgbaton._startable_spans(l.id, l.start, v_has_key_rate) as s
         limit v_room
     ) as c;
     if v_jobs >= v_room or not coalesce(pgbaton._has_tenant_lanes(v_lanes.lane_ids), false) then
@@ -58,7 +64,7 @@ begin
             from (
                 select s.jobs from pgbaton._tenant_lanes((queue).id, t.tenant) as l (id)
                 cross join lateral pgbaton._tenant_lane_head(l.id, v_event_floor) as h
-                cross join lateral pgbaton._startable_spans(queue, l.id, h.start, a.free) as s
+                cross join lateral pgbaton._startable_spans(l.id, h.start, v_has_key_rate) as s
                 limit a.free
             ) as f
         ) as c

@@ -1,6 +1,6 @@
 -- For why_not_running: what the workers that may take a job hold instead, the three largest counts first; null if
 -- unknown. Names only queues that the caller may operate.
-create or replace function pgbaton._why_busy(job pgbaton.job_info, queue pgbaton.queue)
+create or replace function pgbaton._why_workers_busy(job pgbaton.job_info)
 returns text
 language plpgsql volatile
 as $$
