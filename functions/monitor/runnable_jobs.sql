@@ -14,7 +14,6 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_now constant timestamptz := pgbaton._now();
     v_worked constant integer[] := pgbaton._allowed_queues('work');
     v_monitored constant integer[] := pgbaton._allowed_queues('monitor');
     v_queue_ids integer[];
@@ -32,7 +31,7 @@ begin
     select
         q.name,
         coalesce(((select pgbaton._running_by_queue()) -> q.id::text)::bigint, 0)
-        + pgbaton._count_startable(q, most, case when q.has_tenants then (select pgbaton._running_by_tenant(v_now)) end)
+        + pgbaton._count_startable(q, most, case when q.has_tenants then (select pgbaton._running_per_tenant()) end)
     from pgbaton.queue as q
     where v_queue_ids is null or q.id = any (v_queue_ids)
     order by q.name;

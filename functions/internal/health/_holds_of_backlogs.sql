@@ -12,7 +12,7 @@ begin
     if lane_ids = '{}' then
         return;
     end if;
-    v_running := pgbaton._running_by_tenant(at);
+    v_running := pgbaton._running_per_tenant();
     select jsonb_object_agg(pgbaton._tenant_key(h.queue_id, t.tenant), h.worker_id order by h.worker_id) into v_silent
     from pgbaton._lease_holders(at) as h
     cross join lateral (values (''), (h.tenant)) as t (tenant)

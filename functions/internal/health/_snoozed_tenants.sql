@@ -6,13 +6,15 @@ language plpgsql volatile
 as $$
 declare
     v_event_floor constant bigint := pgbaton._event_floor();
+    v_pauses pgbaton.timed_pause[];
     v_pause pgbaton.timed_pause;
+    v_retries jsonb;  -- by lane, its first two spans
     v_lane_ids integer[];
     v_completed_at timestamptz;
     v_second_since timestamptz;
 begin
-    for v_pause in
-        select p.* from (
+    v_pauses := array(
+        select row(p.*)::pgbaton.timed_pause from (
             select distinct on (n.queue_id, n.tenant) n.* from pgbaton.timed_pause as n
             -- Between two pauses, the next job runs until it is snoozed.
             where n.ends_at > at - interval '1 minute' and n.paused_at < n.ends_at and n.snoozed_since is not null
@@ -22,7 +24,23 @@ begin
         where p.snoozed_since < before and p.previous_at is not null
         order by p.snoozed_since
         limit 100
-    loop
+    );
+    -- No index finds retries by lane, so they are read once for all tenants of a queue.
+    with tenants as materialized (select p.queue_id, p.tenant from unnest(v_pauses) as p where p.tenant <> '')
+    select jsonb_object_agg(g.lane_id, g.spans) into v_retries
+    from (
+        select r.lane_id, jsonb_agg(jsonb_build_object('lo', r.lo, 'hi', r.hi, 'run_at', r.run_at)) as spans
+        from (
+            select d.lane_id, d.lo, d.hi, d.run_at, row_number() over (partition by d.lane_id order by d.run_at) as rank
+            from (select distinct t.queue_id from tenants as t) as q
+            cross join lateral pgbaton._delayed_spans(q.queue_id, '{retry}', 10000) as d
+            where (d.lane_id in (select pgbaton._tenant_lanes(t.queue_id, t.tenant) from tenants as t)) is true
+        ) as r
+        where r.rank <= 2
+        group by r.lane_id
+    ) as g;
+
+    foreach v_pause in array v_pauses loop
         queue_id := v_pause.queue_id;
         tenant := v_pause.tenant;
         v_lane_ids := pgbaton._pause_lanes(queue_id, tenant);
@@ -50,9 +68,14 @@ begin
             (
                 select d.lo, d.hi, d.state, d.run_at
                 from pgbaton._delayed_spans(v_pause.queue_id, '{retry}', 10000) as d
-                where d.lane_id = any (v_lane_ids) and d.run_at <= v_pause.ends_at
+                where v_pause.tenant = '' and d.run_at <= v_pause.ends_at
                 limit 2
             )
+            union all
+            select r.lo, r.hi, 'retry', r.run_at from unnest(v_lane_ids) as l (id)
+            cross join lateral jsonb_to_recordset(v_retries -> l.id::text)
+                as r (lo bigint, hi bigint, run_at timestamptz)
+            where v_pause.tenant <> '' and r.run_at <= v_pause.ends_at
         ) as s
         cross join lateral generate_series(s.lo, least(s.hi, s.lo + 1)) as g (id)
         cross join lateral (select n.created_at from pgbaton.job as n where n.id = g.id offset 0) as j

@@ -3,8 +3,6 @@ create or replace function pgbaton._rate_limited_lanes(lane_ids integer[], until
 returns setof integer
 language plpgsql volatile
 as $$
-declare
-    v_running constant jsonb := case when pgbaton._has_holds() then pgbaton._running_by_tenant(until) end;
 begin
     return query
     with tenants as materialized (
@@ -18,14 +16,16 @@ begin
                 where a.until > _rate_limited_lanes.until
             ) as is_limited
         from (select distinct t.queue_id from tenants as t) as q
-    )
+    ), leased as materialized (select pgbaton._running_per_tenant() as running)
     select unnest(t.ids) from tenants as t
     inner join queues as q on q.queue_id = t.queue_id
     where case
         when q.is_limited then true
         when q.has_tenant_rate and t.tenant <> '' then (
-            select a.hold = 'tenant rate'
-            from pgbaton._tenant_allowance(t.queue_id, t.tenant, v_running, _rate_limited_lanes.until) as a
+            select a.hold = 'tenant rate' from leased as r
+            cross join lateral pgbaton._tenant_allowance(
+                t.queue_id, t.tenant, r.running, _rate_limited_lanes.until
+            ) as a
         )
     end;
 end;

@@ -1,5 +1,5 @@
 -- The hold and free of _allowances for a tenant, for statements that go over many tenants. Always returns one row; free
--- is null if nothing limits the tenant. running: the result of _running_by_tenant. Must stay inlinable.
+-- is null if nothing limits the tenant. running: the result of _running_per_tenant. Must stay inlinable.
 create or replace function pgbaton._tenant_allowance(queue_id integer, tenant text, running jsonb, at timestamptz)
 returns table (hold text, free bigint)
 language sql stable

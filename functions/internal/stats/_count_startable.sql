@@ -1,5 +1,5 @@
 -- How many jobs of a queue could start now if there were enough workers, up to most. It goes through the tenants until
--- it has found that many. running: the result of _running_by_tenant.
+-- it has found that many. running: the result of _running_per_tenant.
 create or replace function pgbaton._count_startable(queue pgbaton.queue, most integer, running jsonb)
 returns bigint
 language plpgsql volatile
