@@ -165,6 +165,45 @@ MORE = {
     "list_tenants": "select pgbaton.list_tenants('shared', max_rows => 10)",
 }
 
+# A bad state, on top of any size. Every queue has a backlog of 20 minutes. The added ones also have
+# running jobs and retries, and some have tenants, limits or a pause. Each worker subscribes to
+# nearly all queues, some wait for lists or other jobs, and some are silent.
+INCIDENT = [
+    "select pgbaton.create_queue('late' || n, (array['standard', 'fifo'])[1 + n % 2]::pgbaton.queue_policy, max_attempts => 9, lease => '1 day', retry_backoff => false, retry_delay => (1 + n % 10) * interval '4 minutes') {each}",
+    "select pgbaton.set_tenant_mode('late' || n), pgbaton.set_tenant_limits('late' || n, max_running => 3, rate_count => 9, rate_interval => '1 hour') {each} where n % 10 < 4",
+    "select pgbaton.enqueue_batch('late' || n, array_fill('1'::jsonb, '{8}'), array(select t || k from generate_series(1, 8) as k), job_type => t, tags => case when n % 10 < 4 then array['tenant:' || t] else '{}' end) {each}, unnest('{a,b}'::text[]) as t",
+    "select pgbaton.fail_job(id, 'no', lease_token) {each}, pgbaton.claim_job_batch('w', array['late' || n], '{a}', batch_size => 3)",
+    "select pgbaton.set_queue_limits('late' || n, max_running => 3) {each} where n % 5 = 0",
+    "select pgbaton.claim_job_batch('w' || n, array['late' || n], '{a}', batch_size => 3) {each}",
+    "select pgbaton.pause_queue('late' || n) {each} where n % 10 = 9",
+    "update public.clock set instant = instant + '20 minutes'",
+    "select pgbaton.worker_heartbeat('w' || n, 3, subscriptions => ("
+    'select jsonb_agg(jsonb_build_object(\'queue\', p || q) || case when q % 10 = 8 then \'{"max_wait": "1 hour", "min_jobs": 99}\'::jsonb else \'{"job_type": "a"}\' end)'
+    " from generate_series(1, <size>) as q, unnest('{q,late}'::text[]) as p where (p, q) <> ('q', n)"
+    ")) {each} where n % 10 <> 1",
+    "select pgbaton.wait_for_jobs('idle' || n, <queues>, '{none}') {each} where n % 5 = 0",
+]
+LATE_JOBS = (
+    "array(select j.id from pgbaton.live_jobs as j where j.queue like 'late%' order by j.id)"
+)
+# What the dashboard, the exporter, doctor and autoscalers call.
+MONITORING = [
+    "health()",
+    "health_notes()",
+    "runnable_jobs(most => 100000)",
+    "job_statuses(<late_jobs>)",
+    "why_not_running(<last_job>)",
+    "list_workers()",
+    "list_queue_limits()",
+    "live_stats()",
+    "estimate_live_stats()",
+    "queue_stats()",
+    "queue_progress(<queues>)",
+    "fifo_stats()",
+    "job_totals()",
+    "retry_causes()",
+]
+
 
 @dataclass(frozen=True)
 class Call:
@@ -247,6 +286,17 @@ class Database:
             for name, call in LISTS[state].items():
                 found[f"{name} ({kind})"] = Call(completed(f"select pgbaton.{call}", values), True)
         return found
+
+
+def start_incident(conn: Connection, size: int) -> dict[str, Call]:
+    """Brings a database that has `size` of each dimension into the bad state; returns its reads."""
+    values = {"size": str(size), "queues": f"array{[f'late{n + 1}' for n in range(size)]}"}
+    for statement in INCIDENT:
+        each = f"from generate_series(1, {size}) as n"
+        conn.execute(completed(statement.replace("{each}", each), values))
+    [(ids,)] = conn.execute(f"select {LATE_JOBS}")
+    values |= {"late_jobs": f"array{ids[::5]}", "last_job": str(ids[-1])}
+    return {call: Call(completed(f"select pgbaton.{call}", values)) for call in MONITORING}
 
 
 def literal(value: object) -> str:

@@ -2,7 +2,7 @@
 
 One dimension after the other is multiplied by ten, and the rows read show which of them a call
 depends on. Scans of arrays read no rows, so instructions are compared too, before the first step
-and after the last.
+and after the last. Monitoring is compared in the same two sizes during an incident.
 """
 
 from __future__ import annotations
@@ -42,7 +42,6 @@ ALWAYS_INSTRUCTIONS = [
     "report_and_claim of many queues",
     "claim_job_batch (limited)",
 ]
-REPEATED_FOR_EACH_ID = {"job_statuses"}
 # The C functions that search, unnest or copy arrays and JSON.
 SCANS = re.compile(
     r"ExecEvalScalarArrayOp|array_(?!cmp)|Array|FunctionNext|texteq|.*mem(cpy|move)"
@@ -55,11 +54,13 @@ SHORT_SCANS = {
     *("claim_job_batch (tenants)", "report_and_claim completed_ids (tenants)"),  # 1,000 tenants
 }
 ROWS_READ = """
-    select sum(
-        pg_stat_get_xact_tuples_fetched(oid)
-        + case relkind when 'r' then pg_stat_get_xact_tuples_returned(oid) else 0 end
+    select coalesce(i.indrelid, c.oid)::regclass::text, sum(
+        pg_stat_get_xact_tuples_fetched(c.oid)
+        + case c.relkind when 'r' then pg_stat_get_xact_tuples_returned(c.oid) else 0 end
     )::bigint
-    from pg_class where relnamespace = 'pgbaton'::regnamespace and relkind in ('r', 'i')
+    from pg_class as c left join pg_index as i on i.indexrelid = c.oid
+    where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'i')
+    group by 1
 """
 
 
@@ -88,12 +89,15 @@ def connect(dsn: str, database: str) -> Connection:
     )
 
 
-def rows_read(conn: Connection, call: Call) -> int:
+def rows_by_table(conn: Connection, call: Call) -> Counter[str]:
     with conn.transaction(force_rollback=True):
-        [(before,)] = conn.execute(ROWS_READ)
+        before = Counter(dict(conn.execute(ROWS_READ).fetchall()))
         conn.execute(call.statement, prepare=False)
-        [(after,)] = conn.execute(ROWS_READ)
-    return after - before
+        return Counter(dict(conn.execute(ROWS_READ).fetchall())) - before
+
+
+def rows_read(conn: Connection, call: Call) -> int:
+    return rows_by_table(conn, call).total()
 
 
 @dataclass
@@ -159,19 +163,56 @@ def test_rows_grow_only_as_stated(grown: Grown) -> None:
     faults = []
     for (name, dimension), (before, after) in grown.rows.items():
         is_stated = dimension in may_grow_with(name, grown.calls["large"][name])
-        if is_stated and name.split()[0] in REPEATED_FOR_EACH_ID:
-            continue
         # The search for one job may read 64 spans.
         if after > (15 * before + 64 * added if is_stated else before + added * 3 // 4):
             faults.append(f"{name}: {before} rows, and {after} with ten times the {dimension}")
     assert not faults, "\n".join(faults)
 
 
+def test_monitoring_grows_in_proportion_during_an_incident(grown: Grown) -> None:
+    """Ten times of everything costs 100 times the rows of a table that is read for each queue."""
+    rows = {}
+    for database, size in (("small", FEW), ("large", MANY)):
+        with (
+            psycopg.connect(grown.server.dsn(dbname=database), autocommit=True) as conn,
+            conn.transaction(force_rollback=True),
+        ):
+            conn.execute("set local enable_seqscan = off")
+            for name, call in growth.start_incident(conn, size).items():
+                rows[name, database] = rows_by_table(conn, call)
+            [(advice,)] = conn.execute(
+                "select detail from pgbaton.health() where check_name = 'waiting jobs'"
+            )
+            for cause in ("are busy", "no live worker", "silent worker", "at max_running"):
+                assert cause in advice
+    faults = [
+        f"{name}: {rows[name, 'small'][table]} and {many} rows of {table}"
+        for name in growth.MONITORING
+        for table, many in rows[name, "large"].items()
+        if many > 15 * rows[name, "small"][table] + 64 * MANY  # for searches, as above
+    ]
+    assert not faults, "\n".join(faults)
+
+
+def test_runnable_jobs_reads_only_the_tenants_that_it_needs(grown: Grown) -> None:
+    call = Call("select pgbaton.runnable_jobs('shared', most => 5)")
+    with (
+        connect(grown.server.dsn(), "small") as conn,
+        conn.transaction(force_rollback=True),
+    ):
+        before = rows_read(conn, call)
+        conn.execute(
+            "select pgbaton.enqueue_job('shared', tags => array['tenant:more' || n], delay => d)"
+            " from generate_series(1, %s) as n, unnest('{null, 1 hour}'::interval[]) as d",
+            [MANY],
+        )
+        assert rows_read(conn, call) <= before + FEW
+
+
 def test_instructions_grow_at_most_in_proportion(grown: Grown) -> None:
     """Quadratic work is a small part of the total at these sizes, but not of its C functions."""
     require("valgrind")
     names = list(grown.calls["large"]) if IS_PROOF else ALWAYS_INSTRUCTIONS
-    names = [name for name in names if name.split()[0] not in REPEATED_FOR_EACH_ID]
     for database in grown.calls:
         with psycopg.connect(grown.server.dsn(dbname=database), autocommit=True) as conn:
             conn.execute("vacuum analyze")
