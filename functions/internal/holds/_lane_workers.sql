@@ -1,4 +1,4 @@
--- What the heartbeats of the live workers say about these lanes; one row for the lanes of which they say the same.
+-- What the heartbeats of the live workers say about these lanes; lanes with the same subscribers share a row.
 -- takers: by worker, whether it takes the lanes. It leaves out those that may not work on the queue, and those that
 -- have the tags but name no subscriptions. hold: why the lanes wait, if nothing else is known of the workers.
 create or replace function pgbaton._lane_workers(lane_ids integer[], at timestamptz)
@@ -22,37 +22,43 @@ begin
             group by n.queue, n.job_type, n.except
         ) as e on e.pair = k.pair and (l.job_type = any (e.except)) is not true
         group by l.ids, l.queue_id, l.tags
-    ), alike as (
-        select jsonb_agg(l.ids) as ids, v.takes, v.hold
+    ), alike as materialized (
+        -- The queue matters further only if some worker is restricted to queues.
+        select
+            jsonb_agg(l.ids) as ids, l.tags, l.pools,
+            case when exists (select from pools as p where p.queue_ids <> '{}') then l.queue_id else 0 end as queue_id
         from subscribed as l
+        group by 2, 3, 4
+    ), unsubscribed as materialized (
+        -- What holds for lanes to which no worker subscribes.
+        select l.queue_id, l.tags, u.*
+        from (select distinct a.queue_id, a.tags from alike as a) as l
         cross join lateral (
             select
-                array_agg(p.takes order by p.pool) as takes,
-                case
-                    when bool_or(p.takes) then 'idle workers'
-                    when bool_or(p.is_allowed and p.takes is null) then 'next claim'
-                    when bool_or(p.is_allowed) is not true then 'no worker'
-                    when bool_or(p.is_allowed and p.subscribes is not false) then 'other tags'
-                    else 'other jobs'
-                end as hold
-            from (
-                select n.pool, s.*, case when s.is_allowed then s.subscribes and n.tags <@ l.tags end as takes
-                from pools as n
-                cross join lateral (
-                    select
-                        n.queue_ids = '{}' or l.queue_id = any (n.queue_ids),
-                        case when n.has_subscriptions then coalesce(l.pools @> n.pool, false) end
-                ) as s (is_allowed, subscribes)
-                offset 0
-            ) as p
-        ) as v
-        group by v.takes, v.hold
+                jsonb_object_agg(w.id, false) filter (where p.has_subscriptions or not p.tags <@ l.tags) as takers,
+                count(*) > 0 as has_worker, bool_or(not p.has_subscriptions) as has_unknown,
+                bool_or(not p.has_subscriptions and p.tags <@ l.tags) as may_subscribe
+            from pools as p
+            cross join lateral unnest(p.worker_ids) as w (id)
+            where p.queue_ids = '{}' or l.queue_id = any (p.queue_ids)
+        ) as u
     )
-    select array(select jsonb_path_query(a.ids, '$[*][*]')::integer), (
-        -- Of a name that several roles use, the last value counts.
-        select coalesce(jsonb_object_agg(w.id, a.takes[w.pool] order by a.takes[w.pool]), '{}')
-        from (select p.pool, unnest(p.worker_ids) as id from pools as p where a.takes[p.pool] is not null) as w
-    ), a.hold
-    from alike as a;
+    select
+        array(select jsonb_path_query(l.ids, '$[*][*]')::integer), coalesce(u.takers, '{}') || coalesce(s.takers, '{}'),
+        case
+            when s.takers is not null then 'idle workers'
+            when u.may_subscribe then 'next claim'
+            when not u.has_worker then 'no worker'
+            when u.has_unknown or s.has_type then 'other tags'
+            else 'other jobs'
+        end
+    from alike as l
+    inner join unsubscribed as u on u.queue_id = l.queue_id and u.tags = l.tags
+    cross join lateral (
+        select jsonb_object_agg(w.id, true) filter (where p.tags <@ l.tags) as takers, count(*) > 0 as has_type
+        from pools as p
+        cross join lateral unnest(p.worker_ids) as w (id)
+        where l.pools @> p.pool and (p.queue_ids = '{}' or l.queue_id = any (p.queue_ids))
+    ) as s;
 end;
 $$;

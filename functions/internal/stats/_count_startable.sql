@@ -8,16 +8,18 @@ declare
     v_now constant timestamptz := pgbaton._now();
     v_event_floor constant bigint := pgbaton._event_floor();
     v_has_key_rate boolean := false;
-    v_room bigint;
+    v_room bigint := most;
     v_lanes pgbaton.lanes;
     v_due jsonb;  -- by tenant
     v_jobs bigint;
 begin
-    select least(min(a.free), most) into v_room from pgbaton._allowances(queue.id, '', v_now) as a;
-    if queue.is_paused or v_room = 0 then
+    if queue.is_paused or exists (select from pgbaton._paused_until((queue).id, '', v_now)) then
         return 0;
-    end if;
-    if queue.is_limited then
+    elsif queue.is_limited then
+        select least(min(a.free), most) into v_room from pgbaton._allowances(queue.id, '', v_now) as a;
+        if v_room = 0 then
+            return 0;
+        end if;
         v_has_key_rate := exists (
             select from pgbaton.queue_limit as l where l.queue_id = (queue).id and l.kind in ('key_rate', 'key_burst')
         );
@@ -27,7 +29,7 @@ begin
     select coalesce((v_due -> '')::bigint, 0) + coalesce(sum(c.jobs), 0) into v_jobs
     from (
         select s.jobs from unnest(v_lanes.lane_ids, v_lanes.starts) as l (id, start)
-        cross join lateral pgbaton._startable_spans(l.id, l.start, v_has_key_rate) as s
+        cross join lateral pgbaton._startable_span_sizes(l.id, l.start, v_has_key_rate) as s
         limit v_room
     ) as c;
     if v_jobs >= v_room or not coalesce(pgbaton._has_tenant_lanes(v_lanes.lane_ids), false) then
@@ -60,11 +62,11 @@ begin
             offset 0
         ) as a
         cross join lateral (
-            select least(a.free, coalesce((v_due -> t.tenant)::bigint, 0) + coalesce(sum(f.jobs), 0))::bigint as jobs
+            select least(a.free, coalesce((v_due -> t.tenant)::bigint, 0) + coalesce(sum(f.jobs), 0))::integer as jobs
             from (
                 select s.jobs from pgbaton._tenant_lanes((queue).id, t.tenant) as l (id)
                 cross join lateral pgbaton._tenant_lane_head(l.id, v_event_floor) as h
-                cross join lateral pgbaton._startable_spans(l.id, h.start, v_has_key_rate) as s
+                cross join lateral pgbaton._startable_span_sizes(l.id, h.start, v_has_key_rate) as s
                 limit a.free
             ) as f
         ) as c
