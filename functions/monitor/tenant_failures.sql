@@ -1,6 +1,6 @@
 -- The tenants of a queue that have jobs in trouble, by name in byte order. retrying: jobs that have used an attempt and
--- wait for another. failed: dead letters. snoozed: jobs that wait for the end of a snooze. Reads, of the queue, up to
--- 50,000 dead letters, as many claimable rows, and as many delayed rows in each state.
+-- wait for another. failed: dead letters. snoozed: jobs that wait for the end of a snooze. Reads up to 50,000 dead
+-- letters of the queue, as many claimable rows, and as many delayed rows in each state.
 -- Sends the warning 01B04 if it stopped there: counts may then be too low, and tenants missing. list_tenant_failures
 -- says so in its rows.
 -- Raises PB001, PB009 or 22004.

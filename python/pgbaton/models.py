@@ -46,6 +46,7 @@ __all__ = [
     "KeyInfo",
     "KvEntry",
     "ListedJob",
+    "ListedTenantFailures",
     "LiveStat",
     "NextJobs",
     "OnExhausted",

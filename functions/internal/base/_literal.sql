@@ -14,7 +14,7 @@ begin
         return quote_nullable(value);
     end if;
     return (
-        select 'E''' || string_agg(case
+        select E'E''' || string_agg(case
             when c.letter collate "C" ~ v_unsafe then E'\\u' || lpad(to_hex(ascii(c.letter)), 4, '0')
             when c.letter in ('''', E'\\') then c.letter || c.letter
             else c.letter
