@@ -1,5 +1,7 @@
 -- Turns (queue, job type) pairs into the filter of _lane_matches. unavailable: queues that do not exist or are not
 -- granted. An entry's other options are checked here, and applied by _narrow_filter. Raises 22023.
+-- The session remembers its last long list, which is used while its names stand for the same queues. Any role can write
+-- those settings, so a queue-restricted role never reads them; other roles could pass any filter as an argument.
 create or replace function pgbaton._subscription_filter(
     subscriptions jsonb, out queues text[], out job_types text[], out types_by_queue jsonb, out unavailable text[]
 )
@@ -7,12 +9,28 @@ language plpgsql stable
 as $$
 declare
     v_allowed integer[];
+    v_text text;  -- null unless the list is worth remembering
+    v_ids integer[];
     v_entry jsonb;
-    v_names text[] := '{}';
-    v_types text[] := '{}';
+    v_names text[];
+    v_types text[];
 begin
     if subscriptions is null then
         return;
+    end if;
+    v_allowed := pgbaton._allowed_queues('work');
+    if v_allowed is null and subscriptions -> 2 is not null then
+        v_text := subscriptions::text;
+        if v_text = current_setting('pgbaton.filter_source', true) then
+            queues := current_setting('pgbaton.filter_queues')::text[];
+            if array(select q.id from pgbaton.queue as q where q.name = any (queues))::text
+                = current_setting('pgbaton.filter_ids')
+            then
+                job_types := nullif(current_setting('pgbaton.filter_types'), '')::text[];
+                types_by_queue := nullif(current_setting('pgbaton.filter_types_by_queue'), '')::jsonb;
+                return;
+            end if;
+        end if;
     end if;
     for v_index in 0 .. case
         when jsonb_typeof(subscriptions) = 'array' then greatest(jsonb_array_length(subscriptions) - 1, 0) else 0
@@ -27,9 +45,9 @@ begin
         v_names := array_append(v_names, v_entry ->> 'queue');
         v_types := array_append(v_types, v_entry ->> 'job_type');
     end loop;
-    v_allowed := pgbaton._allowed_queues('work');
     if v_allowed is null then
-        queues := array(select q.name from pgbaton.queue as q where q.name = any (v_names));
+        select coalesce(array_agg(q.name), '{}'), array_agg(q.id) into queues, v_ids
+        from pgbaton.queue as q where q.name = any (v_names);
     else
         queues := array(
             select q.name from pgbaton.queue as q
@@ -64,6 +82,13 @@ begin
             having count(*) = count(p.job_type)
         ) as t
         cross join lateral (select n.id from pgbaton.queue as n where n.name = t.queue offset 0) as q;
+    end if;
+    if v_text is not null and queues is not null and unavailable is null then
+        perform
+            set_config('pgbaton.filter_source', v_text, false), set_config('pgbaton.filter_ids', v_ids::text, false),
+            set_config('pgbaton.filter_queues', queues::text, false),
+            set_config('pgbaton.filter_types', coalesce(job_types::text, ''), false),
+            set_config('pgbaton.filter_types_by_queue', coalesce(types_by_queue::text, ''), false);
     end if;
 end;
 $$;
