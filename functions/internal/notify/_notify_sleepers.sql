@@ -21,10 +21,45 @@ declare
     v_ranks integer[] := '{}';
     v_deleted_ids bigint[];
     v_kept_ids bigint[];
+    v_sleeper pgbaton.sleeper;
+    v_first pgbaton.sleeper;  -- the longest idle
+    v_last_id bigint;
+    v_is_simple boolean;
+    v_rank integer;
+    v_void text;
 begin
     -- A full queue would fail the commit, and any notification fails PREPARE TRANSACTION. Workers then poll.
     if sleepers is null or pg_notification_queue_usage() > 0.5 or current_setting('pgbaton.notify', true) = 'off' then
         return;
+    end if;
+    if v_is_current and workers = 1 and at is null and not is_per_filter and cardinality(sleepers) > 1 then
+        -- A fast path for one job, if the sleepers come in order, take turns, are on time and wait for no limit.
+        foreach v_sleeper in array sleepers loop
+            v_is_simple := v_sleeper.takes_turns and v_sleeper.asleep_until > v_now - interval '1 second'
+                and v_sleeper.limited_ids is null and (v_sleeper.id < v_last_id) is not true;
+            exit when v_is_simple is not true;
+            v_last_id := v_sleeper.id;
+            if (v_sleeper.asleep_at >= v_first.asleep_at) is not true then
+                v_first := v_sleeper;
+            end if;
+        end loop;
+        if v_is_simple then
+            perform from pgbaton.sleeper as s where s.id = v_first.id for update skip locked;
+            v_is_simple := found;
+        end if;
+        if v_is_simple then  -- in expressions, because a statement would cost more than the notifications
+            v_void := pg_notify(v_first.channel, '')::text || nextval('pgbaton.wake_up_seq');
+            v_rank := cardinality(sleepers);
+            foreach v_sleeper in array sleepers loop
+                continue when v_sleeper.id = v_first.id;
+                v_rank := v_rank - 1;
+                v_void := pg_notify(
+                    v_sleeper.channel, (date_part('epoch', pgbaton._standby_delay(v_rank)) * 1000)::integer::text
+                )::text;
+            end loop;
+            delete from pgbaton.sleeper as s where s.id = v_first.id;
+            return;
+        end if;
     end if;
     if v_is_current and cardinality(sleepers) = 1 and sleepers[1].limited_ids is null then
         -- A fast path: there is no choice to make.

@@ -289,3 +289,31 @@ def test_a_refilled_rate_reaches_other_workers(db: Session, idle: Idle, clock: C
     assert idle.woken() == "bc"
     assert len(db.claim("q")) == 2
     assert idle.heard() == {}, "the others check before the next refill"
+
+
+@pytest.mark.parametrize("again", ["", "a", "ca", "fedcba"])
+def test_the_fast_path_for_one_job_notifies_as_the_general_one(
+    db: Session, idle: Idle, clock: Clock, again: str
+) -> None:
+    """Registering again changes the order of the standbys, but not who has been idle longest."""
+    create(db)
+    source = db.one("select pg_get_functiondef('pgbaton._notify_sleepers'::regproc)")
+    general = source.replace("if v_is_current and workers = 1 and", "if false and")
+    assert general != source
+    heard = []
+    try:
+        for body in (source, general):
+            db.conn.execute(body.encode())
+            for name in SIX:
+                db.rows("select pgbaton.unregister_worker(%s)", name)
+            for name in "cabfed" + again:
+                clock.advance("1 ms")
+                idle.register(name)
+            for _ in range(2):
+                db.enqueue("q")
+                heard.append((idle.heard(), idle_workers(db.conn)))
+            db.complete(db.claim("q"))
+    finally:
+        db.conn.execute(source.encode())
+    assert heard[:2] == heard[2:]
+    assert [(delays["c"], left) for delays, left in heard[:1]] == [(NOW, 5)]
