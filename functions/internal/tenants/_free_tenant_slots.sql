@@ -1,10 +1,14 @@
 -- Gives turns to the tenants of these lanes that have max_running, once some of their jobs have stopped running. That
 -- includes their empty lanes: until this transaction commits, a claim may retire one that has just got a job.
+-- An idle tenant gets none, and its lanes are locked instead. A job that becomes claimable later brings its lane a turn
+-- of its own, which the lock keeps in the ring until the slot is free for all to see.
+-- True if there are such tenants and all are idle, so that no job waits for their slots.
 create or replace function pgbaton._free_tenant_slots(lane_ids integer[])
-returns void
+returns boolean
 language plpgsql volatile
 as $$
 declare
+    v_are_idle boolean;
     v_lanes record;
     v_single_ids integer[];
 begin
@@ -21,6 +25,18 @@ begin
             group by l.priority
         ) as o
     loop
+        if pgbaton._is_read_committed() and not pgbaton._has_heads(v_lanes.ids, pgbaton._event_floor()) then
+            if cardinality(array(
+                select l.id from pgbaton.lane as l where l.id = any (v_lanes.ids) for key share skip locked
+            )) = cardinality(v_lanes.ids) then
+                -- Look again: before the lock, a claim may have retired the turn of a new job.
+                if not pgbaton._has_heads(v_lanes.ids, pgbaton._event_floor()) then
+                    v_are_idle := coalesce(v_are_idle, true);
+                    continue;
+                end if;
+            end if;
+        end if;
+        v_are_idle := false;
         if cardinality(v_lanes.ids) > 1 and pgbaton._is_read_committed() then
             perform pgbaton._join_turns(
                 v_lanes.queue_id, v_lanes.priority, v_lanes.tenant, v_lanes.ids, v_lanes.ring_ids, '{}'
@@ -32,5 +48,6 @@ begin
     if v_single_ids is not null then
         perform pgbaton._reopen_lanes(v_single_ids);
     end if;
+    return v_are_idle is true;
 end;
 $$;

@@ -39,6 +39,10 @@ begin
         )
     end;
     if v_lane_ids is not null and pgbaton._is_read_committed() then
+        -- Empty lanes need none. It would get a stand-in of its own from each claim that finds it locked.
+        if not pgbaton._has_heads(v_lane_ids, pgbaton._event_floor()) then
+            return true;
+        end if;
         perform pgbaton._join_turns(queue_id, priority, v_tenant, v_lane_ids, v_ring_ids, '{}');
     elsif v_lane_ids is not null then
         perform pgbaton._add_turns(v_lane_ids);
