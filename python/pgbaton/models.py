@@ -286,6 +286,8 @@ class Exchange:
     """If jobs were granted ahead: the length of the claim's lease, by queue."""
     wait_reason: str | None = None
     """`busy` if a job may become claimable at any moment, else `idle`; None without a wait."""
+    is_registered: bool = False
+    """The call has registered the worker as idle, so it will be notified during `wait`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,6 +19,7 @@ begin
     for v_limit in
         select l.* from pgbaton.queue_limit as l
         where l.queue_id = any (limited_ids) and l.kind in ('running', 'rate', 'burst')
+            and (l.queue_id = any (queue_ids)) is true
     loop
         v_free := pgbaton._free_permits(v_limit, 0, most);
         v_is_open := v_free <> '{}';

@@ -11,15 +11,17 @@ begin
     sleeper.id := nextval('pgbaton.sleeper_id_seq');
     -- Producers see the old version until this commits, so the registration has no gap. A locked row is about to be
     -- deleted by a producer whose transaction may be long, so it is skipped.
-    update pgbaton.sleeper as s
-    set id = sleeper.id, asleep_until = sleeper.asleep_until, registered_by = sleeper.registered_by,
-        seen_from = sleeper.seen_from, is_settled = sleeper.is_settled, takes_turns = sleeper.takes_turns,
-        limited_ids = sleeper.limited_ids, expected_by = sleeper.expected_by
-    where s.id = any (array(
-        select o.id from pgbaton.sleeper as o
-        where o.id = v_old_id and o.queue_ids is not distinct from sleeper.queue_ids
-        for update skip locked
-    ));
+    if v_old_id is not null then
+        update pgbaton.sleeper as s
+        set id = sleeper.id, asleep_until = sleeper.asleep_until, registered_by = sleeper.registered_by,
+            seen_from = sleeper.seen_from, is_settled = sleeper.is_settled, takes_turns = sleeper.takes_turns,
+            limited_ids = sleeper.limited_ids, expected_by = sleeper.expected_by
+        where s.id = any (array(
+            select o.id from pgbaton.sleeper as o
+            where o.id = v_old_id and o.queue_ids is not distinct from sleeper.queue_ids
+            for update skip locked
+        ));
+    end if;
     if not found then
         perform pgbaton._unregister_sleeper(sleeper.worker_id);
         sleeper.registered_by := pg_current_xact_id();

@@ -2,9 +2,10 @@
 -- hold a FIFO key, and the worker must ask for more jobs than it reports: otherwise its last claim was full, and other
 -- jobs are probably claimable.
 -- Maintenance must follow the completions, so a hand-over cannot run it. If it is due, it must have nothing to do.
+-- is_idle: the worker expects few jobs, so its key most likely ends here.
 -- Call this under READ COMMITTED, before the call writes.
 create or replace function pgbaton._may_hand_over(
-    outcomes jsonb, completed_ids bigint[], completed_tokens bigint[], batch_size integer
+    outcomes jsonb, completed_ids bigint[], completed_tokens bigint[], batch_size integer, is_idle boolean default false
 )
 returns boolean
 language plpgsql volatile
@@ -29,7 +30,7 @@ begin
         return false;
     end if;
     v_now := pgbaton._now();
-    if pgbaton._maintained_recently(v_now) then
+    if not is_idle and pgbaton._maintained_recently(v_now) then
         return true;
     end if;
     -- If the key ends here, the claim will probably find nothing, and then run maintenance anyway.
@@ -41,6 +42,10 @@ begin
         limit 1
     ) as n
     where h.lo = v_first_id and pgbaton._is_common_lane(h.lane_id) is true;
-    return case when found then pgbaton._maintain_if_idle(v_now) else false end;
+    return case
+        when not found then false
+        when pgbaton._maintained_recently(v_now) then true
+        else pgbaton._maintain_if_idle(v_now)
+    end;
 end;
 $$;

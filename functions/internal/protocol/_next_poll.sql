@@ -1,7 +1,7 @@
 -- How long a worker should wait before it claims: 0 if a job is claimable, otherwise until the next due time, lease
 -- expiry or rate refill, and at most max_wait. is_overdue: that time has already passed, so maintenance may make a job
 -- claimable. is_busy: the wait is short, because a job may become claimable without a notification; otherwise null.
--- are_empty: the caller has just found that no job is claimable.
+-- are_empty: the caller has just found that these queues have neither a claimable job nor a turn.
 create or replace function pgbaton._next_poll(
     queue_ids integer[], plain_ids integer[], limited_ids integer[], job_types text[], types_by_queue jsonb,
     tags text[], worker_id text, at timestamptz, max_wait interval, are_empty boolean default false,
@@ -14,26 +14,29 @@ declare
     v_open_ids integer[] := queue_ids;
     v_next timestamptz;
 begin
-    if limited_ids is not null then
-        v_open_ids := (pgbaton._queues_with_capacity(queue_ids, limited_ids)).open_ids;
-    end if;
-    if not are_empty and pgbaton._has_work(v_open_ids, plain_ids, job_types, tags, v_cohort, types_by_queue) then
-        wait := '0';
-        is_overdue := false;
-        return;
+    if not are_empty then
+        if limited_ids is not null then
+            v_open_ids := (pgbaton._queues_with_capacity(queue_ids, limited_ids)).open_ids;
+        end if;
+        if pgbaton._has_work(v_open_ids, plain_ids, job_types, tags, v_cohort, types_by_queue) then
+            wait := '0';
+            is_overdue := false;
+            return;
+        end if;
     end if;
     -- A lease taken from now on expires no sooner than this, or notifies idle workers.
     wait := least(max_wait, (select min(q.lease) from pgbaton.queue as q where q.id = any (queue_ids)));
     v_next := pgbaton._next_due_time(queue_ids, pgbaton._add_interval(at, wait));
     if pgbaton._has_holds() then
         v_next := least(v_next, pgbaton._next_turn_time(
-            queue_ids, v_open_ids, job_types, tags, types_by_queue, at, pgbaton._add_interval(at, wait)
+            queue_ids, case when not are_empty then v_open_ids end, job_types, tags, types_by_queue, at,
+            pgbaton._add_interval(at, wait)
         ));
     end if;
     if cardinality(v_open_ids) < cardinality(queue_ids) then
         v_next := least(v_next, (
             select min(pgbaton._next_start(u.id, at))
-            from (select unnest(limited_ids) except select unnest(v_open_ids) offset 0) as u (id)
+            from (select unnest(queue_ids) except select unnest(v_open_ids) offset 0) as u (id)
             where pgbaton._has_work(array[u.id], plain_ids, job_types, tags, null, types_by_queue)
         ));
     end if;

@@ -142,7 +142,7 @@ def exchange(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> Exchang
     kind, is_reserved, is_exclusive = at["kind"], at["is_reserved"], at["is_exclusive"]
     key_batches: list[list[ClaimedJob]] = []
     reported, jobs, exclusive, wait = [], [], [], None
-    errors, refused, full_leases, reason = {}, {}, {}, None
+    errors, refused, full_leases, reason, is_registered = {}, {}, {}, None, False
     for row in rows:
         match row[kind]:
             case "claimed":
@@ -158,6 +158,7 @@ def exchange(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> Exchang
             case "next":
                 if wait := row[at["wait"]]:
                     reason = _wait_reason(wait, row[at["headers"]])
+                    is_registered = "registered" in (row[at["headers"]] or ())
             case "refused":
                 refused[row[at["id"]], row[at["lease_token"]]] = read_report(row)
             case "lease":
@@ -174,6 +175,7 @@ def exchange(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> Exchang
         refused,
         full_leases,
         reason,
+        is_registered,
     )
 
 

@@ -42,6 +42,14 @@ class IdleWaiter:
         """Resets the backoff after a claim that returned jobs."""
         self._zero_waits = 0
 
+    def begin_claim(self) -> bool:
+        """Whether a claim may register it instead of `seconds`. That claim is a standby's check."""
+        if self._channel is None or not self._listener.is_up:
+            return False
+        self._listener.note_check(self._work)
+        self._takes_turns = True
+        return True
+
     @property
     def has_found(self) -> bool:
         """Whether the last registration reported claimable jobs."""

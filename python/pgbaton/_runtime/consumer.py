@@ -8,6 +8,7 @@ from typing import Any
 
 import psycopg
 
+from pgbaton._assemble import precedence
 from pgbaton._client.calls import require_version
 from pgbaton._runtime import timing
 from pgbaton._runtime.background.health import Health
@@ -24,7 +25,9 @@ from pgbaton._runtime.reporting.reporter import Reporter
 from pgbaton._runtime.shared.context import Context
 
 OLDEST_DATABASE = "0.3.1.dev7"
-"""The first version with all the arguments that a worker passes."""
+"""The first version with all the arguments that a worker needs."""
+REGISTERS_IN_CLAIMS = "0.5.1.dev2"
+"""The first version whose report_and_claim takes max_wait."""
 
 
 class Consumer:
@@ -55,7 +58,9 @@ class Consumer:
 
     async def connect(self) -> None:
         """Checks the database and registers with it. Safe to repeat."""
-        require_version(await self.context.database.client.version(), OLDEST_DATABASE)
+        version = await self.context.database.client.version()
+        require_version(version, OLDEST_DATABASE)
+        self.waiter.can_register_in_claims = precedence(version) >= precedence(REGISTERS_IN_CLAIMS)
         self._may_be_listed = True  # also if the call is cancelled
         try:
             await self.heartbeat.send()

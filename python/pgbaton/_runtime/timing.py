@@ -7,6 +7,9 @@ Those that it shares with streams are in `_client/leases.py` and `_connection/id
 
 REPORT_LINGER = 0.003
 """An outcome waits this long for those of other running handlers, to save a call."""
+IDLE_GAP = 0.04
+"""With this time between its jobs, a worker sleeps after most claims, so they register it. A busier
+one would only cause producers more notifications."""
 BACK_OFF = 0.002
 """Doubled with each empty claim in a row, so that a worker does not spin on locked jobs."""
 DUE_SOON = 0.05

@@ -70,6 +70,7 @@ PATHS_OF_A_WORKER = (
     "id lease_lost",
     "granted ahead",
     "unstarted ok",
+    "_claim_or_wait",
     "_complete_by_tokens",
     "_complete_fifo",
     "_lease_successors",  # only a hand-over calls it
@@ -910,11 +911,12 @@ class Machine(RuleBasedStateMachine):
         rows = self.rows(
             "select kind, verdict, id, attempt, singleton_key, lease_token"
             " from pgbaton.report_and_claim(%s, %s, %s, batch_size => %s, claim_ahead => %s,"
-            " completed_ids => %s, completed_tokens => %s)",
+            " completed_ids => %s, completed_tokens => %s, max_wait => %s)",
             json.dumps(sent), worker, queues and json.dumps([{"queue": q} for q in queues]),
             size, ahead,
             [job.id for job, _, kind in outcomes if kind == "id"],
             [token for _, token, kind in outcomes if kind == "id"],
+            "30 seconds" if len(self.model.jobs) % 2 else None,  # the claims must not differ
         )  # fmt: skip
         expected: dict[str, list[tuple[str, int]]] = {"reported": [], "refused": []}
         for job, token, kind in outcomes:

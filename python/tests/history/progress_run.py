@@ -262,16 +262,18 @@ class SimulatedWorker:
         outcomes, completed = self._outcomes(ended, stale)
         rows = self.conn.execute(
             """
-            select kind, verdict, wait, id, lease_token, attempt, payload
+            select kind, verdict, wait, id, lease_token, attempt, payload, headers
             from pgbaton.report_and_claim(
                 %s, %s, %s, batch_size => %s::integer, claim_ahead => %s::integer,
-                completed_ids => %s::bigint[], completed_tokens => %s::bigint[]
+                completed_ids => %s::bigint[], completed_tokens => %s::bigint[],
+                max_wait => %s::interval
             )
             """,
             [
                 *(Jsonb(outcomes), plan.name, self._subscriptions, free, ahead),
                 [row.id for row in completed] or None,
                 [row.lease_token for row in completed] or None,
+                "30 seconds" if plan.listens and run.rng.random() < 0.7 else None,
             ],
         ).fetchall()
         refused = [row for row in rows if row.verdict not in (None, "ok")]
@@ -283,7 +285,9 @@ class SimulatedWorker:
         self._is_registered, self._is_woken, self._acts_at = False, False, run.now
         for last in (row for row in rows if row.kind == "next"):
             run.note("claimed", worker=plan.name, jobs=[row.id for row in claimed])
-            if last.wait and self._free > 0 and plan.listens:
+            if "registered" in (last.headers or ()):
+                self._sleep_for(milliseconds(last.wait))
+            elif last.wait and self._free > 0 and plan.listens:
                 self._sleep()
             elif last.wait and self._free > 0:
                 self._acts_at = run.now + min(milliseconds(last.wait), POLL)
@@ -308,7 +312,9 @@ class SimulatedWorker:
         return outcomes, completed
 
     def _sleep(self) -> None:
-        wait = milliseconds(self._wait_for_jobs().wait)
+        self._sleep_for(milliseconds(self._wait_for_jobs().wait))
+
+    def _sleep_for(self, wait: int) -> None:
         self._is_registered, self._is_woken = True, not wait
         self._acts_at = self.run.now + (wait and wait + self.plan.lag)
         self.run.note("registered", worker=self.plan.name, wait=wait)

@@ -167,7 +167,8 @@ class Caller:
             "select kind, verdict, id, queue, singleton_key, attempt, lease_token,"
             " extract(epoch from lease_until)::float8"
             " from pgbaton.report_and_claim(%s, %s, %s, batch_size => %s, claim_ahead => %s,"
-            " lease => make_interval(secs => %s), completed_ids => %s, completed_tokens => %s)",
+            " lease => make_interval(secs => %s), completed_ids => %s, completed_tokens => %s,"
+            " max_wait => %s)",
             [
                 json.dumps(sent),
                 self.recorder.process,
@@ -177,6 +178,7 @@ class Caller:
                 lease,
                 ids,
                 [outcomes[job][0] for job in ids],
+                args.get("max_wait"),
             ],
         )
         verdicts = dict.fromkeys(ids, "ok")

@@ -292,6 +292,7 @@ class WorkerCalls(Caller):
         claim_ahead: int | None = None,
         completed_ids: Iterable[int] | None = None,
         completed_tokens: Iterable[int] | None = None,
+        max_wait: Interval | None = None,
     ) -> Exchange:
         """Stores the outcomes of jobs, claims the next ones, and says when to call again.
 
@@ -309,6 +310,8 @@ class WorkerCalls(Caller):
             completed_ids (Iterable[int]): jobs that completed without a result, a cheaper form of
                 outcomes; the answer names only those that were refused. Default none.
             completed_tokens (Iterable[int]): the lease token of each of them; default none.
+            max_wait (timedelta): lets the call register a listening worker that takes turns, as
+                `wait_for_subscriptions` would; default none.
 
         Returns:
             Exchange: the state of each reported job, the new jobs, and the time to wait.
@@ -329,6 +332,7 @@ class WorkerCalls(Caller):
             "claim_ahead": integer(claim_ahead),
             "completed_ids": integers(completed_ids),
             "completed_tokens": integers(completed_tokens),
+            "max_wait": interval(max_wait),
         }
         return exchange(*self._call("report_and_claim", {}, optional, ExchangeRow))
 

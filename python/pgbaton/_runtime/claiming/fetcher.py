@@ -104,7 +104,7 @@ class Fetcher:
         step = next_step(situation)
         match step.action:
             case Action.EXCHANGE:
-                await self._claim(sent, queues, wanted, step)
+                await self._claim(sent, queues, wanted, step, may_register=not probed)
             case Action.REPORT_THEN_PROBE:
                 await self._exchange(sent, [], [], 0)
                 if step.claim and lifecycle.may_claim:
@@ -172,16 +172,17 @@ class Fetcher:
             case AfterClaim.EXPECT_WORK:
                 if slots.is_idle:
                     self._expected_for += max(seconds, timing.DUE_SOON)
-                await self._sleep(seconds)
+                await self._sleep(seconds, exchange.is_registered)
             case AfterClaim.DRAINED if slots.is_idle and self._ends_when_idle():
                 await self.context.lifecycle.drained(wake)
             case AfterClaim.DRAINED:
-                await self._sleep(seconds)
+                await self._sleep(seconds, exchange.is_registered)
 
-    async def _sleep(self, advised: float) -> None:
-        """Listening costs a call, which is saved if a handler ends at once."""
-        if self.context.slots.is_idle or not await self._is_woken_within(timing.REPORT_LINGER):
-            await self.waiter.wait(advised)
+    async def _sleep(self, advised: float, is_registered: bool) -> None:
+        """Registering costs a call, which is saved if a handler ends at once."""
+        lingers = not (is_registered or self.context.slots.is_idle)
+        if not (lingers and await self._is_woken_within(timing.REPORT_LINGER)):
+            await self.waiter.wait(advised, is_registered)
 
     async def _linger(self) -> None:
         """Gives running handlers a moment to add their outcomes to those that are pending."""
@@ -211,9 +212,14 @@ class Fetcher:
     # Calling the server
 
     async def _claim(
-        self, sent: list[Pending], queues: list[str], wanted: Sequence[Subscription], step: Step
+        self,
+        sent: list[Pending],
+        queues: list[str],
+        wanted: Sequence[Subscription],
+        step: Step,
+        may_register: bool = False,
     ) -> None:
-        exchange = await self._exchange(sent, queues, wanted, step.claim, step.ahead)
+        exchange = await self._exchange(sent, queues, wanted, step.claim, step.ahead, may_register)
         if step.claim and exchange is not None and exchange.wait is not None:
             await self._wait_after_claim(exchange, exchange.wait.total_seconds())
 
@@ -224,6 +230,7 @@ class Fetcher:
         subscriptions: Sequence[Subscription],
         free: int,
         ahead: int = 0,
+        may_register: bool = False,
     ) -> Exchange | None:
         """None if the call failed; the outcomes are dealt with either way."""
         context, settings, lifecycle = self.context, self.context.settings, self.context.lifecycle
@@ -247,6 +254,7 @@ class Fetcher:
                 ahead or None,
                 [run.job.id for _, run, _ in plain] or None,
                 [run.job.lease_token for _, run, _ in plain] or None,
+                self.waiter.begin_claim() if may_register and free and not ahead else None,
             )
 
         try:
@@ -277,7 +285,7 @@ class Fetcher:
             self.context.slots.arriving += len(exchange.key_batches)
             self.context.lifecycle.note_claimed(len(exchange.jobs))
             self._expected_for = 0.0
-            self.waiter.found()
+            self.waiter.note_claim(len(exchange.jobs))
             self.on_claim()
             self._key_advice.note_claim(exchange)
             self._tenant_advice.note_claim(exchange)

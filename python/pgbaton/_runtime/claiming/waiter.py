@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import random
+import time
 from datetime import timedelta
 
 import psycopg
 
 from pgbaton._connection.idle import LOCKED_POLL, POLL, IdleWaiter
 from pgbaton._connection.listener import Listener
+from pgbaton._runtime import timing
 from pgbaton._runtime.claiming.queues import Queues
 from pgbaton._runtime.claiming.subscriptions import Subscriptions
 from pgbaton._runtime.shared.context import Context
@@ -16,6 +18,8 @@ from pgbaton.models import Sleep
 
 MAX_SLEEP = timedelta(days=1)
 """The server's limit."""
+LONGEST_GAP = 0.2
+"""No time between two jobs counts as longer, so that a few claims reveal a flood."""
 
 
 class Waiter:
@@ -29,21 +33,37 @@ class Waiter:
         self._may_listen = settings.listen_dsn is not None
         self.listener = Listener(settings.listen_dsn or settings.dsn)
         self._idle = IdleWaiter(self.listener, context.wake, self._register)
+        self._max_wait = min(settings.poll_every, MAX_SLEEP)
+        self._gap = LONGEST_GAP
+        self._claimed_at = time.monotonic()
+        self.can_register_in_claims = False
+        """Set once the database is known to support that."""
 
-    def found(self) -> None:
+    def begin_claim(self) -> timedelta | None:
+        """The max_wait by which the next claim may register the consumer, if that saves a call."""
+        is_useful = self._gap >= timing.IDLE_GAP and self.can_register_in_claims
+        return self._max_wait if is_useful and self._idle.begin_claim() else None
+
+    def note_claim(self, jobs: int) -> None:
+        """Keeps a moving average of the time between jobs. It affects only the server's cost."""
         self._idle.found()
+        last, self._claimed_at = self._claimed_at, time.monotonic()
+        gap = min((self._claimed_at - last) / jobs, LONGEST_GAP)
+        self._gap = gap + (self._gap - gap) * 0.8**jobs
 
-    async def wait(self, advised: float) -> None:
-        """Until a claim or a report is worthwhile; `advised` is the last claim's answer."""
+    async def wait(self, advised: float, is_registered: bool = False) -> None:
+        """Until a claim or a report is worthwhile. The arguments are the last claim's answer."""
         settings = self._context.settings
         every = settings.poll_every.total_seconds()
         if settings.burst or self.listener.is_pooled:
             every = min(every, POLL)
         elif self._may_listen:
-            return await self._listen()
+            return await self._listen(advised if is_registered else None)
         await self._sleep(min(advised, every * random.uniform(0.5, 1)))  # noqa: S311
 
-    async def _listen(self) -> None:
+    async def _listen(self, registered_for: float | None) -> None:
+        if registered_for is not None and await self._sleep(registered_for):
+            return
         try:
             while not await self._sleep(await self._idle.seconds()):
                 if self._idle.has_found or self.listener.is_pooled:
@@ -63,7 +83,7 @@ class Waiter:
                 settings.worker_id,
                 self._subscriptions.of_queues(self._queues.healthy),
                 settings.tags,
-                min(settings.poll_every, MAX_SLEEP),
+                self._max_wait,
                 take_turns,
             ),
             until=context.wake,

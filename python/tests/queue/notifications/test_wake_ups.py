@@ -313,6 +313,27 @@ class Sleeper:
             self.look()
 
 
+class ClaimingSleeper(Sleeper):
+    """Lets its claims register it, and calls wait_for_jobs only if a claim did not."""
+
+    def look(self) -> None:
+        *jobs, (_, wait, is_registered) = self.session.rows(
+            "select id, wait, headers ? 'registered' from pgbaton.report_and_claim("
+            "'[]', 'sleeper', jsonb_build_array(jsonb_build_object('queue', %s::text)),"
+            " max_wait => '30 seconds') where kind in ('claimed', 'next')",
+            self.queue,
+        )
+        self.jobs += [job for job, _, _ in jobs]
+        # Only wait_for_jobs names the channel, and a worker calls it when a short wait is over.
+        if is_registered and self.looks and max(wait.total_seconds(), self.wait) > AT_ONCE:
+            self.wait = wait.total_seconds()
+        else:
+            super().look()
+
+
+SLEEPERS = (Sleeper, ClaimingSleeper)
+
+
 class Party:
     """One of the two transactions. What fails with 40001 is done again when the other has ended."""
 
@@ -397,7 +418,7 @@ def alter_tables(conn, action):
         conn.execute(f"alter table {table} {action}")
 
 
-def play(stage: list[Session], call: str, policy: str, level: str, order: str) -> None:
+def play(stage: list[Session], kind: type, call: str, policy: str, level: str, order: str) -> None:
     db, first, second, asleep = stage
     for session in stage:
         session.rows("rollback")
@@ -408,7 +429,7 @@ def play(stage: list[Session], call: str, policy: str, level: str, order: str) -
     scene = Scene(db, policy)
     scene.create()
     WAYS[call].prepare(scene)
-    sleeper = Sleeper(asleep)
+    sleeper = kind(asleep)
     steps = ORDERS[order].split()
     if "w" not in steps:
         sleeper.lie_down()
@@ -432,7 +453,7 @@ def play(stage: list[Session], call: str, policy: str, level: str, order: str) -
     assert sleeper.jobs, (call, policy, level, order, "nothing became claimable")
 
 
-def play_all(stage: list[Session], cases: list[tuple[str, str, str, str]]) -> list[str]:
+def play_all(stage: list[Session], cases: list[tuple]) -> list[str]:
     failed = []
     for case in cases:
         try:
@@ -448,14 +469,29 @@ def test_sampled_calls_wake_a_sleeping_worker(stage: list[Session]) -> None:
     some = [dice.choice([c for c in CASES if c[0] == call]) for call in WAYS]
     some += dice.sample(CASES, 100)
     print(f"{len(some)} of {len(CASES)} cases")
-    assert play_all(stage, some) == []
+    assert play_all(stage, [(dice.choice(SLEEPERS), *case) for case in some]) == []
 
 
 @pytest.mark.proof
 @pytest.mark.timeout(1800)
-def test_every_call_wakes_a_sleeping_worker(stage: list[Session]) -> None:
+@pytest.mark.parametrize("kind", SLEEPERS)
+def test_every_call_wakes_a_sleeping_worker(stage: list[Session], kind: type) -> None:
     print(f"{len(CASES)} cases: {len(WAYS)} ways, {len(ORDERS)} orders, {len(LEVELS)} levels")
-    assert play_all(stage, CASES) == []
+    assert play_all(stage, [(kind, *case) for case in CASES]) == []
+
+
+@pytest.mark.parametrize("kind", SLEEPERS)
+def test_a_planted_lost_wake_up_is_caught(stage: list[Session], kind: type) -> None:
+    """A worker that does not wait for open producers misses one that saw no sleeper."""
+    db, case = stage[0], (next(iter(WAYS)), "standard", LEVELS[0], "A is open as it lies down")
+    sound = db.one("select pg_get_functiondef('pgbaton._is_seen_by_all'::regproc)")
+    play(stage, kind, *case)
+    db.conn.execute(sound.replace("\nbegin\n", "\nbegin return true; ", 1).encode())
+    try:
+        with pytest.raises(AssertionError, match=r"lies down', 30\.0, \[\]"):
+            play(stage, kind, *case)
+    finally:
+        db.conn.execute(sound.encode())
 
 
 def test_every_function_is_in_the_wake_up_matrix(open_session: Open) -> None:

@@ -1,0 +1,61 @@
+-- What a worker must do before it may sleep: runs the maintenance of a claim, settles its registration if it can, and
+-- then reads its lanes once. queue_ids and plain_ids come from _claimable_queues.
+-- sleeper: its row, for _register_wait. ids, names and types: from _queues_with_work. wait and is_busy: from
+-- _next_poll, for when those queues have nothing left.
+--
+-- A producer that checked for sleepers before the registration committed may commit its jobs after the worker checked
+-- for jobs. Neither would see the other, so the wait stays at 0.2 seconds until the registration is settled:
+-- 1. The first call stores the row.
+-- 2. The next call finds the row committed and stores its own transaction id as seen_from.
+-- 3. That call or a later one sets is_settled, once no older transaction can make jobs claimable (_is_seen_by_all).
+create or replace function pgbaton._look_for_work(
+    worker_id text, queues text[], queue_ids integer[], plain_ids integer[], job_types text[], types_by_queue jsonb,
+    tags text[], at timestamptz, max_wait interval, out sleeper pgbaton.sleeper, out ids integer[], out names text[],
+    out types text[], out wait interval, out is_busy boolean
+)
+language plpgsql volatile
+as $$
+declare
+    v_runs_maintenance boolean := not pgbaton._maintained_recently(at);
+    v_is_registered boolean;
+    v_work record;
+    v_poll record;
+begin
+    sleeper := pgbaton._sleeper_of(
+        pgbaton._sleeper_floor(), worker_id, pgbaton._listened_queues(queues), job_types, tags, types_by_queue
+    );
+    -- The row counts once an earlier transaction has committed it and it is safe from the floor. A concurrent
+    -- _compact_sleepers may not have seen the row, but it keeps the floor 64 ids below the newest. A row that committed
+    -- later than that could end up below the floor, where no producer reads, so registration starts again.
+    v_is_registered := sleeper.id is not null
+        and sleeper.registered_by is distinct from pg_current_xact_id_if_assigned()
+        and (sleeper.seen_from is not null or sleeper.id > pg_sequence_last_value('pgbaton.sleeper_id_seq') - 64);
+    loop
+        if v_runs_maintenance then
+            perform pgbaton._claim_maintenance(at);
+        elsif pgbaton._event_floor() is not null then
+            perform pgbaton._process_events();
+        end if;
+        -- Check this before the jobs. In the other order a producer could commit between the two checks, and its jobs
+        -- would go unnoticed.
+        if v_is_registered and not sleeper.is_settled then
+            sleeper.seen_from := coalesce(sleeper.seen_from, pg_current_xact_id());
+            sleeper.is_settled := pgbaton._is_seen_by_all(sleeper.seen_from);
+        end if;
+        v_work := pgbaton._queues_with_work(queue_ids, plain_ids, job_types, types_by_queue, tags);
+        v_poll := pgbaton._next_poll(
+            queue_ids, plain_ids, null, job_types, types_by_queue, tags, worker_id, at, max_wait, are_empty => true
+        );
+        exit when v_runs_maintenance or not v_poll.is_overdue;
+        v_runs_maintenance := true;
+    end loop;
+    if not v_is_registered then
+        sleeper.registered_by := pg_current_xact_id();
+    end if;
+    ids := v_work.ids;
+    names := v_work.names;
+    types := v_work.types;
+    wait := v_poll.wait;
+    is_busy := v_poll.is_busy;
+end;
+$$;

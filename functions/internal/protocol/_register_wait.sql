@@ -1,0 +1,38 @@
+-- Stores the sleeper row from _look_for_work, and returns how long the worker may sleep.
+-- wait: the time from at until its next claim is useful. limited_ids: from _claimable_queues.
+create or replace function pgbaton._register_wait(
+    sleeper pgbaton.sleeper, limited_ids integer[], at timestamptz, wait interval, max_wait interval
+)
+returns interval
+language plpgsql volatile
+as $$
+declare
+    v_longest constant interval := least(max_wait, case when not sleeper.is_settled then interval '0.2 seconds' end);
+    v_wait interval := least(wait, v_longest);
+begin
+    if sleeper.takes_turns and wait > '0' and wait < v_longest then
+        v_wait := least(
+            pgbaton._staggered_time(pgbaton._sleeper_floor(), sleeper, pgbaton._add_interval(at, wait)) - at, v_longest
+        );
+    end if;
+    -- Workers that take turns store the exact time, because _staggered_time compares it for equality.
+    sleeper.asleep_until := pgbaton._add_interval(
+        at, case when sleeper.takes_turns and wait > '0' then v_wait else greatest(v_wait, '0.2 seconds') end
+    );
+    if limited_ids is null then
+        sleeper.expected_by := null;
+    else
+        -- Only a worker that can claim nothing begins to wait for a limit. One that finds a job has what is left of its
+        -- offer to claim it, so it cannot keep the capacity by registering. A cohort would hide the job from it.
+        sleeper.expected_by := case
+            when (case when pgbaton._has_cohorts() then pgbaton._held_cohort(sleeper.worker_id) end) is not null
+                then null
+            when wait > '0' then sleeper.asleep_until + pgbaton._offer_time()
+            when sleeper.expected_by > at then least(sleeper.expected_by, at + pgbaton._offer_time())
+        end;
+    end if;
+    sleeper.limited_ids := case when sleeper.expected_by is not null then limited_ids end;
+    perform pgbaton._register_sleeper(sleeper);
+    return v_wait;
+end;
+$$;

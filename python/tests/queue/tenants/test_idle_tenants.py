@@ -1,0 +1,112 @@
+"""Idle tenants leave no turns behind, and an idle worker's claim honours turns and limits."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+import pytest
+from sessions import Clock, Session
+
+Open = Callable[[], Session]
+REGISTERED = {"wait_reason": "idle", "registered": "true"}
+
+
+@pytest.fixture(autouse=True)
+def queues(db: Session, sound: Callable[[], None]) -> Iterator[None]:
+    for name in "qr":
+        db.rows("select pgbaton.create_queue(%s, lease => '1 h')", name)
+        db.rows("select pgbaton.set_tenant_mode(%s)", name)
+        db.rows("select pgbaton.set_tenant_limits(%s, null, 1)", name)
+    for job_type in "xyz":
+        add(db, job_type)
+        db.complete(db.claim("q"))
+    db.never_waits()
+    yield
+    sound()
+
+
+@pytest.fixture
+def worker(open_session: Open) -> Session:
+    session = open_session()
+    session.never_waits()
+    assert claim(session)[0] == []
+    return session
+
+
+def add(session: Session, job_type: str = "x", tenant: str = "a", queue: str = "q") -> int:
+    return session.enqueue(queue, tags=[f"tenant:{tenant}"], job_type=job_type)
+
+
+def claim(worker: Session) -> tuple[list[int], float, dict[str, str]]:
+    *jobs, (_, wait, headers) = worker.rows(
+        "select id, wait, headers from pgbaton.report_and_claim('[]', 'w', max_wait => '30 s')"
+        " where kind in ('claimed', 'next')"
+    )
+    return [job for job, _, _ in jobs], wait.total_seconds(), headers or {}
+
+
+def wait(worker: Session) -> float:
+    query = "select wait from pgbaton.wait_for_jobs('w', take_turns => true)"
+    return worker.one(query).total_seconds()
+
+
+def test_an_idle_tenant_has_no_turn(db: Session) -> None:
+    assert db.rows("select 1 from pgbaton.turn union all select 1 from pgbaton.joint_turn") == []
+
+
+def test_a_claim_in_turn_registers(db: Session, worker: Session) -> None:
+    jobs = [add(db), add(db, queue="r")]
+    assert claim(worker) == (jobs, 0.2, REGISTERED)
+
+
+@pytest.mark.parametrize("types", ["x", "xy", "xxyz", "n", "xn"])
+@pytest.mark.parametrize("is_enqueue_open", [False, True])
+def test_jobs_that_arrive_during_a_completion_keep_their_turn(
+    db: Session, worker: Session, open_session: Open, types: str, is_enqueue_open: bool
+) -> None:
+    add(db)
+    running, finisher = db.claim("q"), open_session()
+    if is_enqueue_open:
+        db.begin()
+        jobs = [add(db, job_type) for job_type in types]
+    finisher.begin()
+    finisher.complete(running)
+    if is_enqueue_open:
+        db.commit()
+    else:
+        jobs = [add(db, job_type) for job_type in types]
+    assert claim(worker)[0] == claim(worker)[0] == []
+    assert [wait(worker) for _ in range(3)] == [0.2] * 3
+    finisher.commit()
+    assert wait(worker) == 0
+    [job] = claim(worker)[0]
+    assert job in jobs
+
+
+def test_a_claim_that_takes_the_last_slot_keeps_the_turn(db: Session, open_session: Open) -> None:
+    db.rows("select pgbaton.set_tenant_limits('q', null, 3)")
+    add(db)
+    running, finisher = db.claim("q"), open_session()
+    finisher.begin()
+    finisher.complete(running)
+    for job_type in "xyzxyz":
+        add(db, job_type)
+    assert [len(db.claim("q", 1)) for _ in range(4)] == [1, 1, 0, 0]
+    finisher.commit()
+    assert len(db.claim("q")) == 1
+
+
+def test_the_end_of_a_pause_is_waited_for(db: Session, worker: Session, clock: Clock) -> None:
+    db.rows("select pgbaton.pause_tenant('q', 'a', '3 s')")
+    job = add(db)
+    assert claim(worker)[0] == []
+    assert [wait(worker) for _ in range(2)][-1] == 3
+    clock.advance("3 seconds")
+    assert claim(worker)[0] == [job]
+
+
+def test_a_full_queue_does_not_hide_another(db: Session, worker: Session) -> None:
+    db.rows("select pgbaton.set_queue_limits('q', max_running => 1)")
+    first, _, other = add(db), add(db, tenant="b"), add(db, queue="r")
+    assert claim(worker)[0] == [first, other]
+    assert claim(worker)[0] == []

@@ -1,0 +1,95 @@
+"""What a real worker asks of the server when jobs arrive one by one."""
+
+import statistics
+import threading
+from datetime import timedelta
+
+import psycopg
+import pytest
+from internals import standby_workers
+from workers import running, wait_for_state, wait_until
+
+from pgbaton import Worker
+from pgbaton._client import calls
+
+JOBS = 15
+COUNTED = ("report_and_claim", "wait_for_subscriptions")
+
+
+@pytest.fixture
+def made(monkeypatch):
+    """The calls that claim or wait, in their order."""
+    made, build = [], calls.statement
+
+    def record(function, parameters):
+        made.extend([function] * (function in COUNTED))
+        return build(function, parameters)
+
+    monkeypatch.setattr(calls, "statement", record)
+    monkeypatch.setattr("pgbaton._runtime.timing.IDLE_GAP", 0)  # so that the test need not pause
+    return made
+
+
+def add_tenants(client):
+    client.set_tenant_mode("orders")
+    client.set_tenant_limits("orders", max_running=5)
+
+
+@pytest.mark.parametrize(
+    ("queue", "set_up"),
+    [("mail", None), ("orders", None), ("orders", add_tenants)],
+    ids=["standard", "fifo", "tenants"],
+)
+def test_a_job_takes_two_calls(dsn, client, made, queue, set_up):
+    worker, counts = Worker(dsn), []
+    for name in ("mail", "orders"):
+        for job_type in "abcd":
+            worker.handler(name, job_type)(lambda job: None)
+    if set_up:
+        set_up(client)
+    with running(worker):
+        wait_until(lambda: made.count("wait_for_subscriptions") > 1, "the worker to listen")
+        for n in range(JOBS):
+            before = len(made)
+            key = str(n) if queue == "orders" else None
+            job = client.enqueue_job(queue, singleton_key=key, job_type="abcd"[n % 4])
+            wait_for_state(client, job, "completed")
+            counts.append(len(made) - before)
+    assert statistics.median(counts) == 2  # a slow moment adds a poll
+
+
+def test_a_busy_worker_does_not_register_in_its_claims(dsn, client, monkeypatch):
+    sent, build = [], calls.statement
+
+    def record(function, parameters):
+        if function == "report_and_claim":
+            sent.append("max_wait" in parameters)
+        return build(function, parameters)
+
+    monkeypatch.setattr(calls, "statement", record)
+    monkeypatch.setattr("pgbaton._runtime.timing.IDLE_GAP", 0.19)  # also on a slow machine
+    worker = Worker(dsn, claim_ahead=0)
+    worker.handler("mail")(lambda job: None)
+    with running(worker), psycopg.connect(dsn, autocommit=True) as conn:
+        wait_until(lambda: standby_workers(conn), "the worker to fall asleep")
+        before = len(sent)
+        wait_for_state(client, client.enqueue_batch("mail", range(200))[-1], "completed")
+    assert sent[before]
+    assert not any(sent[-10:])
+
+
+@pytest.mark.parametrize("key", ["the same key", "another key"])
+def test_a_job_that_nobody_announced_starts_at_the_next_report(dsn, client, made, key):
+    """Neither the producer's session nor the worker's may notify, and no poll is in sight."""
+    silent = psycopg.conninfo.make_conninfo(dsn, options="-c pgbaton.notify=off")
+    worker, may_end = Worker(silent, poll_every=timedelta(hours=1)), threading.Event()
+    worker.handler("orders")(lambda job: may_end.wait(60))
+    client.update_queue("orders", lease=timedelta(hours=1))
+    with running(worker), psycopg.connect(silent, autocommit=True) as producer:
+        first = client.enqueue_job("orders", singleton_key="the same key")
+        wait_for_state(client, first, "active")
+        wait_until(lambda: standby_workers(producer), "the worker to fall asleep")
+        enqueue = "select pgbaton.enqueue_job('orders', singleton_key => %s)"
+        [(second,)] = producer.execute(enqueue, [key])
+        may_end.set()
+        wait_for_state(client, second, "completed")
