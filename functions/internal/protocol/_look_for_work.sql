@@ -57,5 +57,10 @@ begin
     types := v_work.types;
     wait := v_poll.wait;
     is_busy := v_poll.is_busy;
+    -- A wide fan-out or a cascade takes several calls, and may end in any queue. Nobody else may be free to go on.
+    if pgbaton._event_floor() is not null and pgbaton._unsettled_parents(pgbaton._event_floor()) <> '{}' then
+        wait := least(wait, '0.2 seconds');
+        is_busy := true;
+    end if;
 end;
 $$;

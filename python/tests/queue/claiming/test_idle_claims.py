@@ -80,6 +80,32 @@ def test_a_queue_that_is_being_changed_is_not_slept_on(db: Session, worker: Sess
     assert claim(worker)[0] == [job]
 
 
+@pytest.mark.parametrize("shape", ["fan-out", "cascade"])
+def test_a_child_is_not_slept_on_while_other_queues_children_are_released(
+    db: Session, worker: Session, shape: str
+) -> None:
+    db.rows("select pgbaton.create_queue('unserved')")
+    last = parent = db.enqueue("q", "parent")
+    token = db.claim("q")[parent]
+    add = "select pgbaton.enqueue_job(%s, singleton_key => 'k', after => %s, on_failed => %s)"
+    if shape == "fan-out":
+        db.rows(f"{add} from generate_series(1, 1200)", "unserved", [parent], "run")
+    else:
+        for _ in range(6):
+            last = db.one(add, "unserved", [last], "cancel")
+    child = db.one(add, "q", [last], "run")
+    if shape == "fan-out":
+        db.complete({parent: token})
+    else:
+        db.rows("select pgbaton.fail_job(%s, 'no', %s, false)", parent, token)
+    for _ in range(20):
+        jobs, seconds, headers = claim(worker)
+        if jobs:
+            break
+        assert (seconds if "registered" in headers else wait(worker)) <= 0.2
+    assert jobs == [child]
+
+
 def test_an_old_snapshot_does_not_register(worker: Session) -> None:
     worker.begin("repeatable read")
     assert claim(worker)[2] == {"wait_reason": "idle"}
