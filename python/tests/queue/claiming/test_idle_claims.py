@@ -82,7 +82,7 @@ def test_a_queue_that_is_being_changed_is_not_slept_on(db: Session, worker: Sess
 
 @pytest.mark.parametrize("shape", ["fan-out", "cascade"])
 def test_a_child_is_not_slept_on_while_other_queues_children_are_released(
-    db: Session, worker: Session, shape: str
+    db: Session, worker: Session, clock: Clock, shape: str
 ) -> None:
     db.rows("select pgbaton.create_queue('unserved')")
     last = parent = db.enqueue("q", "parent")
@@ -99,6 +99,7 @@ def test_a_child_is_not_slept_on_while_other_queues_children_are_released(
     else:
         db.rows("select pgbaton.fail_job(%s, 'no', %s, false)", parent, token)
     for _ in range(20):
+        clock.advance("0.2 seconds")
         jobs, seconds, headers = claim(worker)
         if jobs:
             break
