@@ -149,8 +149,8 @@ def test_a_start_that_hangs_is_named_and_counts_as_an_outage(call, client, caplo
 def test_a_worker_stays_for_jobs_that_come_at_a_steady_rate(monkeypatch):
     now, pipe = 0, SimpleNamespace(send_bytes=len)
     monkeypatch.setattr(worker_process, "time", SimpleNamespace(monotonic=lambda: now))
-    monkeypatch.setattr(worker_process, "fork", lambda: (None, pipe))
-    worker = worker_process.WorkerProcess(SimpleNamespace(accumulators={}), print)
+    monkeypatch.setattr(worker_process, "fork", lambda task: (None, pipe))
+    worker = worker_process.WorkerProcess(SimpleNamespace(accumulators={}, task=None), print)
     for start in (4, 8, 12):
         worker._note("idle")
         now = start - 1
