@@ -25,8 +25,6 @@ declare
     v_first pgbaton.sleeper;  -- the longest idle
     v_last_id bigint;
     v_is_simple boolean;
-    v_rank integer;
-    v_void text;
 begin
     -- A full queue would fail the commit, and any notification fails PREPARE TRANSACTION. Workers then poll.
     if sleepers is null or pg_notification_queue_usage() > 0.5 or current_setting('pgbaton.notify', true) = 'off' then
@@ -47,16 +45,14 @@ begin
             perform from pgbaton.sleeper as s where s.id = v_first.id for update skip locked;
             v_is_simple := found;
         end if;
-        if v_is_simple then  -- in expressions, because a statement would cost more than the notifications
-            v_void := pg_notify(v_first.channel, '')::text || nextval('pgbaton.wake_up_seq');
-            v_rank := cardinality(sleepers);
-            foreach v_sleeper in array sleepers loop
-                continue when v_sleeper.id = v_first.id;
-                v_rank := v_rank - 1;
-                v_void := pg_notify(
-                    v_sleeper.channel, (date_part('epoch', pgbaton._standby_delay(v_rank)) * 1000)::integer::text
-                )::text;
-            end loop;
+        if v_is_simple then
+            perform pg_notify(v_first.channel, ''), nextval('pgbaton.wake_up_seq');
+            -- The last sleeper has rank 1, and the woken one has none.
+            perform pg_notify(s.channel, (1000 * date_part('epoch', pgbaton._standby_delay(
+                cardinality(sleepers) - s.ordinality + (s.id > v_first.id)::integer
+            )))::integer::text)
+            from unnest(sleepers) with ordinality as s
+            where s.id <> v_first.id;
             delete from pgbaton.sleeper as s where s.id = v_first.id;
             return;
         end if;
