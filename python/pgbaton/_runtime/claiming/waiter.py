@@ -35,7 +35,7 @@ class Waiter:
         self._idle = IdleWaiter(self.listener, context.wake, self._register)
         self._max_wait = min(settings.poll_every, MAX_SLEEP)
         self._gap = LONGEST_GAP
-        self._claimed_at = time.monotonic()
+        self._last_claim = time.monotonic()
         self.can_register_in_claims = False
         """Set once the database is known to support that."""
 
@@ -47,8 +47,8 @@ class Waiter:
     def note_claim(self, jobs: int) -> None:
         """Keeps a moving average of the time between jobs. It affects only the server's cost."""
         self._idle.found()
-        last, self._claimed_at = self._claimed_at, time.monotonic()
-        gap = min((self._claimed_at - last) / jobs, LONGEST_GAP)
+        last, self._last_claim = self._last_claim, time.monotonic()
+        gap = min((self._last_claim - last) / jobs, LONGEST_GAP)
         self._gap = gap + (self._gap - gap) * 0.8**jobs
 
     async def wait(self, advised: float, is_registered: bool = False) -> None:
