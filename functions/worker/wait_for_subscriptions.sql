@@ -17,13 +17,13 @@ declare
     v_narrowed record;
 begin
     if v_filter.queues = '{}' then
-        perform pgbaton._check_claim(worker_id, null, 1, max_wait);
+        perform pgbaton._check_wait(worker_id, null, max_wait);
         channel := pgbaton._channel(worker_id);
         wait := coalesce(max_wait, '30 seconds');
         return;
     end if;
     if subscriptions @? '$[*] ? (exists (@.except) || exists (@.max_wait))' then
-        perform pgbaton._check_claim(worker_id, null, 1, max_wait);
+        perform pgbaton._check_wait(worker_id, null, max_wait);
         v_narrowed := pgbaton._narrow_filter(
             subscriptions, v_filter.queues, pgbaton._normalize_tags(tags), false, v_filter.types_by_queue
         );

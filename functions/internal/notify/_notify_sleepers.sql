@@ -1,4 +1,4 @@
--- Wakes these sleepers (null: none) with an empty notification, deletes their rows and counts them in wake_up_seq.
+-- Wakes these sleepers with an empty notification, deletes their rows and counts them in wake_up_seq.
 -- The rows of those that wait for a limit go to _mark_woken instead.
 -- Of those that take turns it wakes only the given number of workers (null: all), longest idle first. The others are
 -- standbys: their payload is the milliseconds after which to check, counted from at if that is later than now.
@@ -26,9 +26,7 @@ declare
     v_last_id bigint;
     v_is_simple boolean;
 begin
-    if sleepers is null then
-        return;
-    elsif pg_notification_queue_usage() > 0.5 or current_setting('pgbaton.notify', true) = 'off' then
+    if pg_notification_queue_usage() > 0.5 or current_setting('pgbaton.notify', true) = 'off' then
         -- A full queue would fail the commit, and any notification fails PREPARE TRANSACTION. Workers then poll.
         perform setval('pgbaton.skipped_notify_seq', greatest(date_part('epoch', v_now)::bigint, 1));
         return;

@@ -16,7 +16,7 @@ begin
     if (octet_length(worker_id) between 1 and 255 and job_types is null
         and max_wait > '0' and max_wait <= '1 day') is not true
     then
-        perform pgbaton._check_claim(worker_id, job_types, 1, max_wait);
+        perform pgbaton._check_wait(worker_id, job_types, max_wait);
     end if;
     v_look := pgbaton._check_for_work(
         worker_id, queues, v_queues.ids, v_queues.plain_ids, v_queues.lease, job_types, types_by_queue, tags, v_now,
