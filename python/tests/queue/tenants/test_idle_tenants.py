@@ -167,3 +167,27 @@ def test_a_standby_watches_a_slot_that_an_open_transaction_frees(db, worker, ope
     assert [wait(worker) for _ in range(3)] == [0.2] * 3
     finisher.commit()
     assert wait(worker) == 0
+
+
+def test_an_idle_claim_skips_a_tenant_that_another_claim_has_locked(db, worker):
+    held, other = add(db), add(db, tenant="b")
+    db.begin()
+    assert db.one("select pgbaton._try_lock_tenant(id, 'a') from pgbaton.queue where name = 'q'")
+    assert claim(worker)[0] == [other]
+    db.commit()
+    assert claim(worker)[0] == [held]
+
+
+def test_an_idle_claim_starts_one_job_of_a_key_with_two_holders(db, worker):
+    db.rows("select pgbaton.create_fifo_queue('f'), pgbaton.set_tenant_mode('f')")
+    db.rows("select pgbaton.run_maintenance()")
+    first, second = (db.enqueue("f", "k", tags=[f"tenant:{tenant}"]) for tenant in "ab")
+    # No call gives a key two holders, so the second is written into the tables.
+    db.rows(
+        "with broken as (update pgbaton.span set state = 'pending', ready = true, held_key = 'k',"
+        " slot = pgbaton._slot(null, 'pending', null, 0, 'k', lo) where lo = %s returning lane_id)"
+        " select pgbaton._add_turns(array_agg(lane_id)) from broken",
+        second,
+    )
+    assert claim(worker)[0] == [first]
+    assert db.rows("select job_id from pgbaton.audit where action = 'set_aside'") == [(second,)]

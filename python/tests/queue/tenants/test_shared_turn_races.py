@@ -244,3 +244,18 @@ def test_an_open_claim_at_the_limit_of_a_queue_leaves_a_tenant_its_turns(
         starts.append(db.one("select payload #>> '{}' from pgbaton.get_job(%s)", *running))
     other.commit()
     assert Counter(start[0] for start in starts[2:]) == {"a": 3, "b": 3}
+
+
+def test_an_empty_type_gets_no_turn_beside_an_open_claim(db, other):
+    add(db, "a", "xxxy")
+    assert take(db) == ["ax"]
+    db.rows("select pgbaton.cancel_jobs(null, array[id]) from pgbaton.jobs where job_type = 'y'")
+    other.begin()
+    assert take(other, 1, "x") == ["ax"]
+    turns = "select position from pgbaton.turn union all select position from pgbaton.joint_turn"
+    before = db.rows(turns)
+    assert take(db, 1, "y") == []
+    assert db.rows(turns) == before
+    other.commit()
+    add(db, "a", "y")
+    assert take(db, 10) == ["ax", "ay"]
