@@ -51,8 +51,11 @@ begin
             select n.on_exhausted from pgbaton.queue as n where n.id = h.queue_id and n.policy = 'fifo' offset 0
         ) as q
         cross join lateral (
-            select min(n.failed_at) as first_at, max(n.failed_at) as last_at from pgbaton.job_error as n
-            where n.job_id = h.lo and q.on_exhausted is not null
+            -- offset 0 keeps the planner from searching the index of failure times for the first and the last.
+            select min(e.failed_at) as first_at, max(e.failed_at) as last_at from (
+                select n.failed_at from pgbaton.job_error as n where n.job_id = h.lo and q.on_exhausted is not null
+                offset 0
+            ) as e
         ) as f
         where f.first_at is not null and exists (
             select from pgbaton.job as n where n.id = h.lo and n.singleton_key is not null offset 0
