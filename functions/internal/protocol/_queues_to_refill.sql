@@ -21,7 +21,13 @@ begin
         );
     end if;
     select coalesce(array_agg(s.queue_id), '{}'), array_agg(s.lane_id) into v_queue_ids, v_lane_ids
-    from pgbaton.held_span as s where s.lease_token = any (lease_tokens);
+    from (
+        -- Not held_span: "is true" keeps the planner from reading all leases and searching the tokens for each.
+        select n.queue_id, n.lane_id from only pgbaton.span as n
+        where n.lease_token = any (lease_tokens) and (n.lease_until is not null) is true
+        union all
+        select n.queue_id, n.lane_id from pgbaton.leased_span as n where n.lease_token = any (lease_tokens)
+    ) as s;
     if queues is null
         and not exists (select from pgbaton.queue as q where q.id = any (v_queue_ids) and q.is_limited)
     then

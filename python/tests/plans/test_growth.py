@@ -41,6 +41,7 @@ ALWAYS_INSTRUCTIONS = [
     "retry_jobs (standard)",
     "report_and_claim of many queues",
     "claim_job_batch (limited)",
+    "report_and_claim completed_ids (limited)",
 ]
 # The C functions that search, unnest or copy arrays and JSON.
 SCANS = re.compile(
