@@ -14,26 +14,35 @@ declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
     v_cap constant integer := 1000;
     v_few constant integer := 500;
+    v_keys pgbaton.key_backlog[];
+    v_spans bigint;
 begin
     perform pgbaton._require_action(v_queue, 'monitor');
     perform pgbaton._check_max_rows('max_rows', max_rows, 100);
-    return query
-    select c.singleton_key, greatest(w.jobs, case when w.jobs >= v_cap then c.jobs::bigint end), h.lo, h.state
+    -- A sample could miss a small backlog in a large table altogether, so that is counted in full.
+    select array_agg(row(k.singleton_key, k.jobs, null, null)::pgbaton.key_backlog), sum(k.spans) into v_keys, v_spans
     from (
-        with listed as materialized (
+        select s.singleton_key, sum(s.jobs) as jobs, count(*) as spans
+        from (
             select n.singleton_key, n.hi - n.lo + 1 as jobs from only pgbaton.span as n
             where n.queue_id = v_queue.id and n.state = 'waiting'
             limit v_few
-        )
-        select s.singleton_key, sum(s.jobs) as jobs
-        from (
-            -- A sample could miss a small backlog in a large table altogether.
-            select l.* from listed as l where (select count(*) from listed) < v_few
-            union all
-            select n.singleton_key, n.jobs from pgbaton._sampled_spans() as n
-            where (select count(*) from listed) = v_few and n.queue_id = v_queue.id and n.state = 'waiting'
         ) as s
         group by s.singleton_key
+    ) as k;
+    if v_spans = v_few then
+        v_keys := array(
+            select row(n.singleton_key, sum(n.jobs), null, null)::pgbaton.key_backlog from pgbaton._sampled_spans() as n
+            where n.queue_id = v_queue.id and n.state = 'waiting'
+            group by n.singleton_key
+            order by sum(n.jobs) desc, n.singleton_key
+            limit 2 * max_rows
+        );
+    end if;
+    return query
+    select c.singleton_key, greatest(w.jobs, case when w.jobs >= v_cap then c.jobs end), h.lo, h.state
+    from (
+        select k.singleton_key, k.waiting_count as jobs from unnest(v_keys) as k
         order by 2 desc, 1
         limit 2 * max_rows
     ) as c
