@@ -61,6 +61,9 @@ TYPES = (
     " perform pgbaton.enqueue_job('q', job_type => (i % 4)::text) from generate_series(1, 40) as i"
 )
 TYPED = "perform pgbaton.enqueue_job('q', job_type => (n % 4)::text)"
+# Like wait_for_jobs, these calls pass the leases that would have ended within max_wait. A lease no
+# longer than that puts as many there at the beginning as at the end.
+SHORT_LEASE = "perform pgbaton.update_queue('q', lease => '30 s')"
 IDLE_CYCLE = [
     "perform pgbaton.enqueue_job('q', singleton_key => 'k' || n)",
     "select array_agg(id), max(lease_token) into v_ids, v_token"
@@ -167,9 +170,10 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         [PLAIN, claim(), COMPLETE],
         1,
     ),
-    "an idle worker": (STANDARD, IDLE_CYCLE, 1),
+    "an idle worker": (f"{STANDARD}; {SHORT_LEASE}", IDLE_CYCLE, 1),
     "an idle worker of a tenant with limits": (
-        f"{FIFO}; perform pgbaton.set_tenant_mode('q'), pgbaton.set_tenant_limits('q', null, 4)",
+        f"{FIFO}; {SHORT_LEASE};"
+        " perform pgbaton.set_tenant_mode('q'), pgbaton.set_tenant_limits('q', null, 4)",
         IDLE_CYCLE,
         1,
     ),
