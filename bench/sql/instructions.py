@@ -151,12 +151,27 @@ def add_row_with_handler(milliseconds: int) -> None:
     )
 
 
+def add_row_with_limit() -> None:
+    """Add it last: once any queue has had a limit, the other calls check for limits too."""
+    name = "report_and_claim, with a limit"
+    WORKLOADS[name] = worker_turn("limited")
+    AROUND[name] = (
+        [
+            "select pgbaton.create_queue('limited'), pgbaton.set_queue_limits('limited', 100)",
+            "select pgbaton.enqueue_batch('limited', array_fill(jsonb '{}', '{400}'))",
+            "update held set ids = '{}', tokens = '{}'",
+        ],
+        [],
+    )
+
+
 add_rows_with_grants("role without grants", 0)
 add_rows_with_grants("beside 1 grant", 1)
 add_rows_with_grants("beside 100 grants", 100)
 add_rows_with_grants("restricted role", 0, is_restricted=True)
 add_row_with_handler(30)
 add_row_with_handler(110)
+add_row_with_limit()
 
 
 def install_script(checkout: Path, folder: Path) -> str:
