@@ -76,7 +76,10 @@ OLD_NAMES = {"debug_parallel_query": "force_parallel_mode"}  # before 16
 def outcome(matrix: Matrix, session: Session, call: Call, policy: str) -> tuple[str, Any]:
     """The SQLSTATE, and of each key what is completed afterwards, in order if that is promised."""
     scene = matrix.arrange(policy)
-    state = matrix.call(session, call, scene, "5")
+    # Calls that need a current snapshot raise 40001 if anything commits, even autovacuum's ANALYZE.
+    for _ in range(3):
+        if (state := matrix.call(session, call, scene, "5")) != "40001":
+            break
     done: dict[str, list[Any]] = {}
     for key, payload in matrix.db.one(
         "call public.drain(%s, null)", [scene["queue"], scene["beside"]]
