@@ -2,7 +2,8 @@
 -- key. Running jobs finish concurrently, but are ordered if they run again; jobs without a key stay unordered. Off: all
 -- waiting jobs become claimable, which needs force if there are any. Waits for open producers, and reads all live jobs.
 -- Raises PB001, PB003 (the policy is neither standard nor fifo; off, with a rate per key), PB006 (on, if a job would
--- queue behind one that depends on it), PB008 (off, with waiting jobs, without force) or 22004.
+-- queue behind one that depends on it), PB008 (off, with waiting jobs, without force), 22004, or 40001 under
+-- REPEATABLE READ or SERIALIZABLE.
 create or replace function pgbaton.set_fifo_mode(queue text, enabled boolean, force boolean default false)
 returns void
 language plpgsql volatile security definer
