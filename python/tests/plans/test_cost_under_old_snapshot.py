@@ -3,7 +3,7 @@
 Each way is a cycle of calls, made again and again while a REPEATABLE READ transaction from before
 all of them is open, so that no dead row or index entry ever goes. The blocks of pgbaton's tables,
 indexes and sequences that a call fetches are counted over a stretch of cycles at the beginning and
-one at the end: deterministic, no clock but pgbaton's own, and no autovacuum.
+one at the end: deterministic, with a seed, no clock but pgbaton's own, and no autovacuum.
 """
 
 from __future__ import annotations
@@ -600,6 +600,8 @@ def test_each_call_reads_as_much_as_at_the_beginning(dsn: str, way: str, jobs: i
     once, calls, jobs_each = WAYS[way]
     with psycopg.connect(dsn, autocommit=True) as conn, psycopg.connect(dsn) as old:
         conn.execute("set clock.now = '2030-01-01 12:00+00'")
+        # A tenant's claims raise its watermark at random, so their cost has rare, short peaks.
+        conn.execute("select setseed(0.5)")
         conn.execute(SETUP)
         conn.execute("""
             do $$ declare t regclass; begin
