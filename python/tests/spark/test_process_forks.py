@@ -210,6 +210,7 @@ def test_the_daemon_is_the_parent_unless_that_has_adopted_the_task(monkeypatch, 
 
 
 @pytest.mark.parametrize("is_kept", [False, True], ids=["new process", "kept process"])
+@pytest.mark.sample(1)
 def test_workers_follow_a_working_folder_that_is_deleted(run, tmp_path, monkeypatch, is_kept):
     def read(job):
         if is_kept and not hasattr(sys, "marks"):

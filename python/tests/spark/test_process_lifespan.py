@@ -51,6 +51,7 @@ def results(call, client):
 
 
 @pytest.mark.parametrize("kind", ["plain", "async", "coroutine", "task"])
+@pytest.mark.sample(2)
 def test_a_client_that_is_bound_to_its_thread(results, kind):
     def connect():
         with closing(sqlite3.connect(":memory:")) as database:
@@ -61,6 +62,7 @@ def test_a_client_that_is_bound_to_its_thread(results, kind):
 
 
 @pytest.mark.parametrize(("kind", "capacity"), [("plain", 1), ("plain", 2), ("async", 2)])
+@pytest.mark.sample(1)
 def test_asyncio_run_at_the_start_and_the_end(results, kind, capacity):
     def log_in():
         yield asyncio.run(asyncio.sleep(0, "token"))
@@ -138,6 +140,7 @@ def test_fail_ends_even_a_call_that_has_worked(call, client, permanent):
 
 
 @pytest.mark.parametrize("place", ["import", "start", "end"])
+@pytest.mark.sample(1)
 def test_a_worker_that_hangs_does_not_outlive_its_task(call, client, tmp_path, monkeypatch, place):
     def reach(here):
         if here == place:
