@@ -24,9 +24,11 @@ DYNAMIC_ALLOCATION = {
 
 
 def deliver(dsn, path, outage=None):
-    """Runs in the driver. The file is the receiver's own log."""
+    """Runs in the driver. The file is the receiver's own log; handlers wait until it exists."""
 
     def send(job):
+        while not path.exists():
+            time.sleep(0.1)
         if outage and outage.exists():
             raise Retry("503", after=timedelta(hours=1))
         time.sleep(0.1)
@@ -71,6 +73,7 @@ def test_every_key_arrives_in_order_although_an_executor_is_killed(dsn, client, 
     ):
         work = program.start(deliver, dsn, log)
         until(lambda: len(busy_workers(client)) == 2, work)
+        log.touch()  # only now, or one worker might finish before Spark has a second executor
         executor = executors()[0]
         kill([executor, *executor.children(recursive=True)])
         done = work.result()
@@ -89,6 +92,7 @@ def test_executors_are_released_during_a_long_backoff(dsn, conn, client, tmp_pat
     ):
         work = program.start(deliver, dsn, log, outage)
         until(lambda: len(busy_workers(client)) == 2, work)
+        log.touch()  # only now, or one worker might finish before Spark has a second executor
         executor = executors()[0]
         kill([executor, *executor.children(recursive=True)])
         outage.touch()
@@ -104,11 +108,13 @@ def test_executors_are_released_during_a_long_backoff(dsn, conn, client, tmp_pat
 
 
 def test_the_workers_stop_when_the_driver_dies(dsn, client, tmp_path):
+    log = tmp_path / "receiver"
     with (
         standalone_cluster(tmp_path / "workers") as master,
         driver(master, tmp_path, SETTINGS) as program,
     ):
-        work = program.start(deliver, dsn, tmp_path / "receiver")
+        log.touch()
+        work = program.start(deliver, dsn, log)
         until(lambda: busy_workers(client), work)
         client.set_queue_limits("orders", rate_count=1, rate_interval=timedelta(seconds=1))
         program.kill()
