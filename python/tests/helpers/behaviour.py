@@ -23,7 +23,7 @@ from unchanged import Change, changes, is_test
 from pgbaton.embedded import default_bindir
 
 ROOT = Path(__file__).resolve().parents[3]
-BASELINE = "79680ff5d9666b1a61b6b16751f6ffae10a38f94"
+BASELINE = "feb1b0dd29d94eaae3a400766372c6ce021cbb66"
 TESTS = ROOT / "python" / "tests"
 EXCEPTIONS = TESTS / "behaviour_exceptions.txt"
 PRODUCT = ("functions", "migrations", "sql", "python/pgbaton", "python/pytest_pgbaton.py")

@@ -22,7 +22,7 @@ def is_blocked(observer, conn):
     return observer.execute(ask, [conn.info.backend_pid]).fetchone()[0]
 
 
-@routes(*FROM_MAIN, "0.2.0 plain", "0.3.0 plain", "0.4.0 plain", "0.5.0 plain", *TO_NEXT)
+@routes(*FROM_MAIN, *(f"{release} plain" for release in frozen.EARLIER[1:]), *TO_NEXT)
 def test_no_call_fails_under_load(route):
     dsn = route.install(route.old, "busy")
     with psycopg.connect(dsn) as conn:
