@@ -51,12 +51,16 @@ nav:
       - installation.md
       - quickstart.md
       - concepts.md
+      - defaults.md
       - tutorial.md
   - Guides:
       - ordering.md
       - tasks.md
       - worker.md
       - retries.md
+      - delays.md
+      - priorities.md
+      - pausing.md
       - long-jobs.md
       - batches.md
       - schedules.md

@@ -40,7 +40,8 @@ MEANINGS = {
     ),
     "failed": (
         "failed",
-        "A dead letter. It stays until an operator acts or, if it holds no key, it expires.",
+        "A dead letter. It stays until an operator acts, or for `dead_letter_retention` if it holds"
+        " no key.",
     ),
     "completed": ("completed", "Succeeded."),
     "skipped": ("failed, resolved as `skipped`", "Skipped by an operator."),
@@ -133,23 +134,26 @@ is the automatic recovery of an expired lease.
 
 """
 REFUSALS = """\
-## Other calls
+## Other transitions
 
-| call | effect |
+| cause | effect |
 |---|---|
 | `report_and_claim` | Applies [outcomes](protocol.md#reporting) like the worker calls above. |
 | `act_on_jobs`, `retry_jobs` | Do to each matching job what the call for one job does. |
+| `retry_with_payload` | Changes the payload of a failed or retrying job, and retries it now. |
 | `requeue_dead_job` | Finishes a failed job with the resolution `requeued`, and enqueues a copy. |
 | `delete_dead_job`, `purge_dead_jobs` | Finish failed jobs. Purging spares those that hold a key. |
 | `reschedule_job`, `change_priority` | Change when a job that waits for a claim runs. |
 | `reset_fifo_key` | Skips a failed holder, retries a running one, or makes a delayed one due. |
 | An enqueue with `replace` | Finishes an unclaimed job with the resolution `replaced`. |
+| A [deadline](expiry.md) | Finishes a job that waits for a claim, with the resolution `expired`. |
 
 ## Refused calls
 
-In a state whose table does not list it, a call changes nothing. It raises [PB003](errors.md) for a
-wrong state and PB004 for a wrong token; batch calls return `invalid_state` or `lease_lost`. For a
-cancelling job, `start_jobs`, `report_progress` and `extend_leases` return `cancel_requested`.
+A call of [Transitions](#transitions) changes nothing in a state whose table does not list it. It
+raises [PB003](errors.md) for a wrong state and PB004 for a wrong token; batch calls return
+`invalid_state` or `lease_lost`. For a cancelling job, `start_jobs`, `report_progress` and
+`extend_leases` return `cancel_requested`.
 """
 
 

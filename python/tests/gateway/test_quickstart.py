@@ -100,16 +100,22 @@ def test_events_are_in_order_at_the_receiver_in_key_show_and_on_the_key_page(
 
 
 @pytest.mark.slow
-def test_a_429_pauses_the_queue(dsn, receiver, tmp_path, monkeypatch):
+def test_an_error_is_retried_while_the_later_events_of_its_order_wait(
+    dsn, receiver, tmp_path, monkeypatch
+):
     monkeypatch.setenv("PGBATON_DSN", dsn)
     monkeypatch.chdir(tmp_path)
     receiver.is_busy = True
     shop, _ = blocks("python")
     (tmp_path / "shop.py").write_text(shop.replace(":9000", f":{receiver.server_port}"))
     with Client(dsn) as client:
-        client.create_fifo_queue("orders")
-        event = {"order": 1, "event": "created"}
-        client.enqueue_job("orders", event, job_type="notify", singleton_key="order-1")
+        client.create_fifo_queue("orders", backoff_schedule=["1 hour"])
+        ids = [
+            client.enqueue_job(
+                "orders", {"order": 1, "event": event}, job_type="notify", singleton_key="order-1"
+            )
+            for event in EVENTS[:2]
+        ]
         run("pgbaton worker run shop:worker --burst")
-        other = client.enqueue_job("orders", singleton_key="order-2")
-        assert "paused" in client.why_not_running(other)
+        assert [client.get_job(job_id).state for job_id in ids] == ["retry", "waiting"]
+    assert receiver.events == {1: EVENTS[:1]}

@@ -19,6 +19,9 @@ pytestmark = pytest.mark.slow
 WITH_OUTPUT = [
     "ordering.md",
     "retries.md",
+    "delays.md",
+    "priorities.md",
+    "pausing.md",
     "batches.md",
     "deduplication.md",
     "expiry.md",

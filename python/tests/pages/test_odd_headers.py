@@ -65,19 +65,17 @@ def load(page, port):
     if is_spark:
         (worker := Worker()).handler("crm")(names["send"])
         return worker, "crm", {"payload": {"event_id": "e1"}}
-    if page == "webhooks.md":
-        return names["worker"], "webhooks", names["deliver"].job("billing", 17, "paid")
-    return names["worker"], "orders", names["notify"].job(17, "paid")
+    return names["worker"], "webhooks", names["deliver"].job("billing", 17, "paid")
 
 
-@pytest.mark.parametrize("page", ["quickstart.md", "spark-quickstart.md", "webhooks.md"])
+@pytest.mark.parametrize("page", ["spark-quickstart.md", "webhooks.md"])
 def test_no_header_hurts_the_queue(db, clock, receiver, page):
     worker, queue, job = load(page, receiver.server_port)
     client = Client(connection=db.conn)
     client.create_fifo_queue(queue, backoff_schedule=[timedelta(seconds=BACKOFF)])
     client.set_tenant_mode(queue)
     for values, pause, retry in CASES:
-        retry = retry if page == "webhooks.md" else BACKOFF  # the others read it only for a 429
+        retry = retry if page == "webhooks.md" else BACKOFF  # the other reads it only for a 429
         for status, seconds, calls, attempt in ((429, pause, 1, 0), (503, retry, 2, 1)):
             receiver.answer = status, values
             with db.conn.transaction(force_rollback=True):
