@@ -4,10 +4,10 @@
 .PHONY: lock oldest-pyspark test-lowest test-pythons
 
 LOCK := .ci/constraints.txt
+UV := $(VENV)/bin/uv
 # build/bin holds the programs that `tools` got without root.
 export PATH := $(PATH):/usr/sbin:$(CURDIR)/build/bin
 
-# The locked pip resolves about twice as fast as the one that Python 3.11 brings.
 $(PY):
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' \
 		|| { echo "pgbaton needs Python 3.11 or newer: set PYTHON" >&2; exit 1; }
@@ -15,16 +15,21 @@ $(PY):
 		if [ "$$(id -u)" = 0 ]; then apt-get update -qq && apt-get install -qqy python3-venv >/dev/null; \
 		else echo "python3-venv is missing: run apt-get install python3-venv as root" >&2; exit 1; fi; }
 	@$(PYTHON) -m venv $(VENV) >&2
-	@$(pip) --upgrade pip >&2
 
-# Unlike --constraint, the variables also apply where pip builds a package.
-locked = PIP_CONSTRAINT="$(LOCK) $$PIP_CONSTRAINT" PIP_BUILD_CONSTRAINT=$(LOCK) PIP_DISABLE_PIP_VERSION_CHECK=1
+# Tests run pip, and the locked one resolves about twice as fast as the one that Python 3.11 brings.
 # -qq hides warnings about pip's indexes, but no errors.
-pip = $(locked) $(PY) -m pip install -qq --no-input
-# pip compiles on one core. As with pip, a file that does not compile is no error.
-compile = { $(PY) -W ignore -m compileall -qq -j0 $(VENV)/lib || true; }
-pip_install = { echo "installing Python packages into $(VENV): $(1)"; \
-	$(call timed,packages of $(1),$(pip) --no-compile -e '.$(2)' && $(compile)); } >&2
+$(UV): $(LOCK) | $(PY)
+	@$(locked) $(PY) -m pip install -qq --no-input --upgrade pip uv >&2
+	@touch $@
+
+# The variables also apply where a package is built.
+locked = PIP_CONSTRAINT="$(LOCK) $$PIP_CONSTRAINT" PIP_BUILD_CONSTRAINT=$(LOCK) PIP_DISABLE_PIP_VERSION_CHECK=1 \
+	UV_CONSTRAINT=$(LOCK) UV_BUILD_CONSTRAINT=$(LOCK)
+# Otherwise a package's syntax warnings would be errors in the test that first imports it. The packages' own
+# tests are left out. As with pip, a file that does not compile is no error.
+compile = { $(PY) -W ignore -m compileall -qq -j0 -x /tests/ $(VENV)/lib || true; }
+install_extras = { echo "installing Python packages into $(VENV): $(1)"; \
+	$(call timed,packages of $(1),$(locked) .ci/install.sh $(PY) -e '.$(2)' && $(compile)); } >&2
 programs = $(locked) $(PY) .ci/programs.py
 
 # Programs that tests run. It names those that it cannot get, and succeeds.
@@ -40,27 +45,27 @@ profiler:
 		DEBIAN_FRONTEND=noninteractive apt-get install -qqy --no-install-recommends $$packages >/dev/null; }
 
 # Separate steps, so that only the targets that use Spark wait for it.
-$(VENV)/.embedded: $(PY) pyproject.toml $(LOCK)
-	@$(call pip_install,pgbaton)
+$(VENV)/.embedded: $(PY) $(UV) pyproject.toml $(LOCK)
+	@$(call install_extras,pgbaton)
 	@$(programs) postgresql
 	@touch $@
 
 # The extra `embedded` is installed because it has tests of its own.
 $(VENV)/.dev: $(VENV)/.embedded
-	@$(call pip_install,dev,[embedded$(comma)dev])
+	@$(call install_extras,dev,[embedded$(comma)dev])
 	@$(programs) postgresql-newest
 	@touch $@
 
 $(VENV)/.docs: $(VENV)/.embedded
-	@$(call pip_install,docs,[docs])
+	@$(call install_extras,docs,[docs])
 	@touch $@
 
 $(VENV)/.bench: $(VENV)/.dev
-	@$(call pip_install,bench,[bench])
+	@$(call install_extras,bench,[bench])
 	@touch $@
 
 $(VENV)/.demo: $(VENV)/.embedded
-	@$(call pip_install,demo,[demo-base])
+	@$(call install_extras,demo,[demo-base])
 	@$(programs) java
 	@touch $@
 
@@ -79,17 +84,15 @@ $(VENV)/spark.jsa: $(VENV)/.dev $(VENV)/.demo python/tests/spark/class_archive.p
 	@$(PY) python/tests/spark/class_archive.py $(abspath $@)
 
 # Older versions of PySpark, outside the lock; each uses the other packages of the environment.
-$(VENV)/pyspark-%: | $(PY)
+$(VENV)/pyspark-%: | $(UV)
 	@rm -rf $@.partial
-	@PIP_DISABLE_PIP_VERSION_CHECK=1 $(PY) -m pip install -qq --no-input --no-deps --no-compile \
-		--target $@.partial pyspark==$* >&2
+	@.ci/install.sh $(PY) --no-deps --target $@.partial pyspark==$* >&2
 	@mv $@.partial $@
 
 # Airflow has an environment of its own, outside the lock, since it restricts many packages.
-$(VENV)/airflow/.installed: | $(PY)
-	@$(PY) -m venv --clear $(@D)
-	@PIP_DISABLE_PIP_VERSION_CHECK=1 $(@D)/bin/python -m pip install -qq --no-input --no-compile \
-		apache-airflow==3.3.2 apache-airflow-providers-apache-spark==6.3.4 >&2
+$(VENV)/airflow/.installed: | $(UV)
+	@$(PY) -m venv --clear --without-pip $(@D)
+	@.ci/install.sh $(@D)/bin/python apache-airflow==3.3.2 apache-airflow-providers-apache-spark==6.3.4 >&2
 	@touch $@
 
 oldest-pyspark: $(VENV)/pyspark-$(firstword $(OLDER_PYSPARKS))
@@ -98,10 +101,9 @@ build/postgresql-%: | $(VENV)/.embedded
 	@$(programs) $(@F) $@
 
 UPGRADE ?= --upgrade
-uv_compile = $(VENV)/bin/uv pip compile --quiet --no-header --no-annotate
+uv_compile = $(UV) pip compile --quiet --no-header --no-annotate
 
-lock: $(PY) ### refresh the locked Python and npm versions; UPGRADE= keeps those that still fit
-	@$(pip) uv
+lock: $(UV) ### refresh the locked Python and npm versions; UPGRADE= keeps those that still fit
 	$(uv_compile) pyproject.toml --all-extras --group build --universal --python-version 3.11 $(UPGRADE) -o $(LOCK)
 	sed -i '1i # Generated by `make lock`. Do not edit.' $(LOCK)
 	for folder in .ci/npm/*; do (cd $$folder && npm $(if $(filter --upgrade,$(UPGRADE)),update,install) \
@@ -116,9 +118,8 @@ LOWEST_TOOLS := attrs httpx hypothesis playwright promql-parser psutil pydantic 
 	pytest-timeout pytest-xdist pyyaml structlog
 
 test-lowest: tools $(VENV)/.dev ### run a focused set of tests with the lowest versions that pgbaton allows
-	@$(pip) uv
-	$(VENV)/bin/uv venv --quiet --clear --python $(PY) build/lowest
-	$(VENV)/bin/uv pip install --quiet --python build/lowest --resolution lowest-direct -r pyproject.toml \
+	$(UV) venv --quiet --clear --python $(PY) build/lowest
+	$(UV) pip install --quiet --python build/lowest --resolution lowest-direct -r pyproject.toml \
 		--extra demo --extra django --extra otel --extra reload --group lowest -e . \
 		$$(grep -o $(LOWEST_TOOLS:%=-e '^%==[^ ]*') $(LOCK))
 	build/lowest/bin/python -m pytest -m "not proof" -W ignore::DeprecationWarning $(addprefix python/tests/,$(LOWEST_TESTS))
@@ -137,11 +138,11 @@ test-pythons: $(VENV)/.embedded $(PYTHONS:%=build/python-%/.ready) ### run a foc
 	@status=0; for version in $(PYTHONS); do echo "Python $$version"; build/python-$$version/bin/python -m pytest -q \
 		$(PYTHONS_FLAGS) $(TEST_FLAGS) $(addprefix python/tests/,$(PYTHONS_TESTS)) || status=1; done; exit $$status
 
-build/python-%/.ready: pyproject.toml $(LOCK)
+build/python-%/.ready: pyproject.toml $(LOCK) | $(UV)
 	@if [ -x $(@D)/bin/python ]; then :; \
 	elif python$* -c 'import ensurepip' 2>/dev/null; then python$* -m venv $(@D); \
 	elif [ -n "$(CONDA)" ]; then $(CONDA) create --quiet --yes --prefix $(abspath $(@D)) \
 		--override-channels --channel conda-forge python=$* pip; \
 	else echo "install python$*, or micromamba to get it from conda-forge"; exit 1; fi >&2
-	@$(locked) $(@D)/bin/python -m pip install -qq --no-input --no-compile -e '.[django,http,otel]' $(PYTHONS_TOOLS) >&2
+	@$(locked) .ci/install.sh $(@D)/bin/python -e '.[django,http,otel]' $(PYTHONS_TOOLS) >&2
 	@touch $@

@@ -89,13 +89,13 @@ def fresh_environment(venv: Path) -> dict[str, str]:
 
 
 def install(environment: dict[str, str], wanted: list[str], wheel: Path) -> None:
-    """With the pip of the tests, since a pip of its own would take seconds."""
+    """With the installers of the tests, since a pip of its own would take seconds."""
     named = [re.sub(r"^(?:\.|pgbaton)(?=$|\[)", str(wheel), word) for word in wanted]
     assert named != wanted, wanted
     python = environment["PATH"].partition(os.pathsep)[0] + "/python"
-    pip = [sys.executable, "-m", "pip", "--python", python, "install", "-qq", "--no-compile"]
-    pip += ["--constraint", str(ROOT / ".ci" / "constraints.txt")]
-    run_to_end([*pip, *named], wheel.parent, dict(os.environ))
+    command = [str(ROOT / ".ci/install.sh"), python, *named]
+    command += ["--constraint", str(ROOT / ".ci" / "constraints.txt")]
+    run_to_end(command, wheel.parent, os.environ | {"INSTALLERS_FROM": sys.prefix})
 
 
 def run_to_end(command: Sequence[str], folder: Path, environment: dict[str, str]) -> str:
