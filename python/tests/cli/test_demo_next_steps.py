@@ -8,10 +8,9 @@ import psycopg
 import pytest
 from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
+from servers import installed_server
 
 from pgbaton.demo._next_steps import next_steps, printable_dsn
-from pgbaton.embedded import temporary_server
-from pgbaton.install import install
 
 pytestmark = pytest.mark.slow
 
@@ -22,8 +21,7 @@ FRESH_SHELL = {"env": {"PATH": os.defpath}, "cwd": "/", "text": True}
 
 @pytest.fixture(scope="module")
 def demo_server():
-    with temporary_server() as server:
-        install(server.dsn())
+    with installed_server() as server:
         with psycopg.connect(server.dsn()) as conn:
             conn.execute(sql.SQL("alter role postgres password {}").format(AWKWARD))
         yield server

@@ -23,15 +23,14 @@ from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg_pool import ConnectionPool, PoolTimeout
 from rich.console import Console
+from servers import installed_server
 from test_pgbouncer import bouncer_to
 
 from pgbaton import AsyncClient, Client, Worker
 from pgbaton._connection import listener, policy
 from pgbaton._connection.policy import WithRole, retry_delays
 from pgbaton.cli._screen import Screen
-from pgbaton.embedded import temporary_server
 from pgbaton.http import Settings, _health, _pool, gateway
-from pgbaton.install import install
 from pgbaton.metrics import Collector
 
 pytestmark = pytest.mark.slow
@@ -196,7 +195,6 @@ class Site:
     def __init__(self, server):
         self.server = server
         self.password = "first"  # noqa: S105
-        install(server.dsn())
         self.execute("create role app login password {} in role pgbaton_operator", self.password)
         self.execute("select pgbaton.create_queue('inbox')")
         self.proxy = BlackHole(server.dsn(tcp=True))
@@ -215,7 +213,7 @@ class Site:
 
 @pytest.fixture(scope="module")
 def site():
-    with temporary_server(settings={"synchronous_commit": "on"}) as server:
+    with installed_server(settings={"synchronous_commit": "on"}) as server:
         site = Site(server)
         with closing(site.proxy):
             yield site

@@ -17,10 +17,10 @@ import pytest
 from crashing import DURABLE, caught_at, is_lost, is_up, kill_server, restart, state_of
 from invariants import assert_sound
 from load import Load, wait_until
+from servers import installed_server
 
 from pgbaton import Client
-from pgbaton.embedded import Server, temporary_server
-from pgbaton.install import install
+from pgbaton.embedded import Server
 
 pytestmark = pytest.mark.slow
 
@@ -73,8 +73,7 @@ def test_a_worker_that_is_killed_loses_its_jobs_to_others_until_they_are_failed(
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
-    with temporary_server(settings=DURABLE) as own:
-        install(own.dsn())
+    with installed_server(settings=DURABLE) as own:
         with Client(own.dsn()) as client:
             client.create_queue("mail")
             client.create_fifo_queue("orders")

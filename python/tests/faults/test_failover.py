@@ -10,19 +10,18 @@ import pytest
 from crashing import kill_server
 from invariants import assert_sound
 from load import Load, wait_until
+from servers import installed_server
 from standbys import PRIMARY, either, promote, standby_of
 
 from pgbaton import Client
-from pgbaton.embedded import Server, temporary_server
-from pgbaton.install import install
+from pgbaton.embedded import Server
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
 def primary() -> Iterator[Server]:
-    with temporary_server(settings=PRIMARY) as server:
-        install(server.dsn())
+    with installed_server(settings=PRIMARY) as server:
         yield server
 
 

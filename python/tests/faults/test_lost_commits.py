@@ -6,11 +6,9 @@ from dataclasses import dataclass
 import psycopg
 import pytest
 from psycopg.types.json import Jsonb
+from servers import installed_server
 from sessions import Session
 from standbys import PRIMARY, catch_up, crash, promote, standby_of
-
-from pgbaton.embedded import temporary_server
-from pgbaton.install import install
 
 pytestmark = pytest.mark.slow
 
@@ -53,25 +51,26 @@ class Failover:
 
 @pytest.fixture(scope="module")
 def failover():
-    with temporary_server(settings=PRIMARY) as primary:
-        install(primary.dsn())
-        with standby_of(primary, synchronous=False) as standby:
-            with psycopg.connect(primary.dsn(), autocommit=True) as old:
-                old.execute("select pgbaton.create_queue('mail', lease => '1 hour')")
-                offsets = {"empty": offset(old, {})}
-                work(old, "kept", 3)
-                held = claim_new(old, "held")
-                offsets["replicated"] = offset(old, {})
-                catch_up(primary, standby)
-                crash(standby)
-                lost = work(old, "lost", LOST)
-                offsets["ahead"] = offset(old, offsets["replicated"])
-                offsets["latest"] = offset(old, None)
-            crash(primary)
-            standby.start()
-            promote(standby)
-            with psycopg.connect(standby.dsn(), autocommit=True) as conn:
-                yield Failover(conn, held, lost, work(conn, "new", 2 * LOST), offsets)
+    with (
+        installed_server(settings=PRIMARY) as primary,
+        standby_of(primary, synchronous=False) as standby,
+    ):
+        with psycopg.connect(primary.dsn(), autocommit=True) as old:
+            old.execute("select pgbaton.create_queue('mail', lease => '1 hour')")
+            offsets = {"empty": offset(old, {})}
+            work(old, "kept", 3)
+            held = claim_new(old, "held")
+            offsets["replicated"] = offset(old, {})
+            catch_up(primary, standby)
+            crash(standby)
+            lost = work(old, "lost", LOST)
+            offsets["ahead"] = offset(old, offsets["replicated"])
+            offsets["latest"] = offset(old, None)
+        crash(primary)
+        standby.start()
+        promote(standby)
+        with psycopg.connect(standby.dsn(), autocommit=True) as conn:
+            yield Failover(conn, held, lost, work(conn, "new", 2 * LOST), offsets)
 
 
 def test_ids_are_issued_again_but_tokens_are_not(failover):

@@ -16,10 +16,10 @@ import pytest
 from crashing import kill_server
 from ports import free_port
 from psycopg.conninfo import make_conninfo
+from servers import installed_server
 from standbys import PRIMARY, either, promote, standby_of
 
-from pgbaton.embedded import Server, temporary_server
-from pgbaton.install import install
+from pgbaton.embedded import Server
 
 pytestmark = pytest.mark.slow
 
@@ -29,8 +29,7 @@ PROGRAM = Path(sys.executable).parent / "pgbaton"
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
-    with temporary_server() as own:
-        install(own.dsn())
+    with installed_server() as own:
         yield own
 
 
@@ -132,20 +131,20 @@ def test_maintain_survives_an_unexpected_error(server: Server) -> None:
 
 @pytest.mark.parametrize("how", ["stopped", "killed"])
 def test_maintain_survives_a_server_restart(how: str) -> None:
-    with temporary_server(settings={"port": str(free_port())}) as own:
-        install(own.dsn())
-        with upkeep(own.dsn(tcp=True)) as process:
-            for _ in range(2):
-                does_its_work(process, own)
-                own.stop() if how == "stopped" else kill_server(own)
-                said(process, "cannot use the database")
-                own.start()
+    with (
+        installed_server(settings={"port": str(free_port())}) as own,
+        upkeep(own.dsn(tcp=True)) as process,
+    ):
+        for _ in range(2):
             does_its_work(process, own)
+            own.stop() if how == "stopped" else kill_server(own)
+            said(process, "cannot use the database")
+            own.start()
+        does_its_work(process, own)
 
 
 def test_maintain_waits_for_the_server_to_start() -> None:
-    with temporary_server(settings={"port": str(free_port())}) as own:
-        install(own.dsn())
+    with installed_server(settings={"port": str(free_port())}) as own:
         dsn = own.dsn(tcp=True)
         own.stop()
         with upkeep(dsn) as process:
@@ -179,45 +178,48 @@ def test_too_many_connections(server: Server, begins: str) -> None:
 
 def test_no_connection_is_free() -> None:
     """All that the server has are taken, and then one of them is not."""
-    with temporary_server(settings={"max_connections": "6"}) as own, ExitStack() as others:
-        install(own.dsn())
-        with psycopg.connect(own.dsn(), autocommit=True) as conn:
-            conn.execute("create role upkeep login in role pgbaton_worker")
-            dsn = make_conninfo(own.dsn(), user="upkeep")
-            taken = []
-            with suppress(psycopg.OperationalError):
-                while True:
-                    taken.append(others.enter_context(psycopg.connect(dsn)))
-            assert taken
-            with upkeep(dsn) as process:
-                said(process, "connection")
-                taken[0].close()
-                does_its_work(process, own)
+    with (
+        installed_server(settings={"max_connections": "6"}) as own,
+        ExitStack() as others,
+        psycopg.connect(own.dsn(), autocommit=True) as conn,
+    ):
+        conn.execute("create role upkeep login in role pgbaton_worker")
+        dsn = make_conninfo(own.dsn(), user="upkeep")
+        taken = []
+        with suppress(psycopg.OperationalError):
+            while True:
+                taken.append(others.enter_context(psycopg.connect(dsn)))
+        assert taken
+        with upkeep(dsn) as process:
+            said(process, "connection")
+            taken[0].close()
+            does_its_work(process, own)
 
 
 def test_a_standby_that_is_promoted() -> None:
     """It is told that the server only reads, and works there once it does not."""
-    with temporary_server(settings=PRIMARY) as primary:
-        install(primary.dsn())
-        with standby_of(primary, synchronous=False) as standby, upkeep(standby) as process:
-            said(process, "25006")
-            promote(standby)
-            does_its_work(process, standby)
+    with (
+        installed_server(settings=PRIMARY) as primary,
+        standby_of(primary, synchronous=False) as standby,
+        upkeep(standby) as process,
+    ):
+        said(process, "25006")
+        promote(standby)
+        does_its_work(process, standby)
 
 
 def test_a_primary_that_is_lost() -> None:
     """Whichever of the two takes writes is found."""
-    with temporary_server(settings=PRIMARY) as primary:
-        install(primary.dsn())
-        with (
-            standby_of(primary, synchronous=True) as standby,
-            upkeep(either(primary, standby)) as process,
-        ):
-            does_its_work(process, primary)
-            kill_server(primary)
-            said(process, "cannot use the database")
-            promote(standby)
-            does_its_work(process, standby)
+    with (
+        installed_server(settings=PRIMARY) as primary,
+        standby_of(primary, synchronous=True) as standby,
+        upkeep(either(primary, standby)) as process,
+    ):
+        does_its_work(process, primary)
+        kill_server(primary)
+        said(process, "cannot use the database")
+        promote(standby)
+        does_its_work(process, standby)
 
 
 def test_maintain_exits_in_time_when_its_call_hangs(server: Server) -> None:

@@ -7,6 +7,7 @@ import psycopg
 import pytest
 from crashing import is_lost, is_up
 from load import wait_until
+from servers import installed_server
 from standbys import DURABLE, PRIMARY, catch_up, crash, promote, standby_of
 
 from pgbaton import Client
@@ -37,8 +38,7 @@ def test_a_failover_that_keeps_the_installation_and_loses_every_claim():
 
 
 def test_a_crash_after_which_the_server_keeps_its_start_time():
-    with temporary_server(settings=DURABLE) as server:
-        install(server.dsn())
+    with installed_server(settings=DURABLE) as server:
         tokens = [next_token(server)]
         for _ in range(2):
             with (

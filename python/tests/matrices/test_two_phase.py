@@ -11,12 +11,10 @@ from collections.abc import Iterator
 import psycopg
 import pytest
 from sampling import sampled
+from servers import installed_server
 from sessions import Session
 from test_old_snapshots import Matrix
 from writing_calls import calls
-
-from pgbaton.embedded import temporary_server
-from pgbaton.install import install
 
 pytestmark = pytest.mark.slow
 
@@ -27,8 +25,7 @@ ENDS = ["commit prepared 'cell'", "rollback prepared 'cell'"]
 
 @pytest.fixture(scope="module")
 def two_phase_dsn() -> Iterator[str]:
-    with temporary_server(settings={"max_prepared_transactions": "5"}) as server:
-        install(server.dsn(tcp=True))
+    with installed_server(settings={"max_prepared_transactions": "5"}) as server:
         yield server.dsn(tcp=True)
 
 

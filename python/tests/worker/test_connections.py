@@ -22,12 +22,12 @@ from internals import (
 )
 from outages import outage
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
+from servers import installed_server
 from workers import Proxy, Running, running, terminate_all, wait_for_state, wait_until
 
 from pgbaton import AsyncClient, Client, RunningJob, Worker
 from pgbaton._runtime.background import timers
-from pgbaton.embedded import Server, temporary_server
-from pgbaton.install import install
+from pgbaton.embedded import Server
 
 pytestmark = pytest.mark.slow
 
@@ -57,8 +57,7 @@ class Home:
 @pytest.fixture
 def home() -> Iterator[Home]:
     proxy = Proxy()
-    with temporary_server() as server:
-        install(server.dsn())
+    with installed_server() as server:
         yield Home(server, proxy)
     proxy.close()
 

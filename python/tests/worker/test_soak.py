@@ -11,11 +11,10 @@ import psycopg
 import pytest
 from invariants import assert_sound
 from outages import BlackHole
+from servers import installed_server
 from workers import wait_for_state, wait_until
 
 from pgbaton import Client
-from pgbaton.embedded import temporary_server
-from pgbaton.install import install
 
 pytestmark = pytest.mark.slow
 
@@ -98,11 +97,10 @@ def test_writes_stay_in_order(tmp_path, rounds, key_batch_size):
     journal = tmp_path / "journal"
     journal.touch()
     with (
-        temporary_server(durable=True) as server,
+        installed_server(durable=True) as server,
         Client(server.dsn) as client,
         ExitStack() as stack,
     ):
-        install(server.dsn())
         client.create_fifo_queue(
             "soak", lease=timedelta(seconds=4), retry_delay=timedelta(0), max_attempts=None
         )
@@ -150,11 +148,10 @@ def test_writes_stay_in_order_with_jobs_claimed_ahead(tmp_path, rounds):
         return max(claims.values(), default=0) > 10
 
     with (
-        temporary_server(durable=True) as server,
+        installed_server(durable=True) as server,
         Client(server.dsn) as client,
         ExitStack() as stack,
     ):
-        install(server.dsn())
         client.create_fifo_queue("soak", lease=timedelta(seconds=11))
         nodes = [
             stack.enter_context(

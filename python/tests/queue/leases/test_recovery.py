@@ -11,10 +11,8 @@ from collections.abc import Callable
 import psycopg
 import pytest
 from calls import run_all
+from servers import installed_server
 from sessions import Clock, Session
-
-from pgbaton.embedded import temporary_server
-from pgbaton.install import install
 
 pytestmark = pytest.mark.slow
 
@@ -144,8 +142,7 @@ def test_the_first_of_a_late_completion_and_a_claim_wins(
 
 def test_jobs_survive_a_server_restart() -> None:
     """What was committed is there afterwards, what ran runs on, and what was open is undone."""
-    with temporary_server() as server:
-        install(server.dsn())
+    with installed_server() as server:
         with psycopg.connect(server.dsn(), autocommit=True) as conn:
             db = Session(server.dsn(), conn)
             db.rows("select pgbaton.create_fifo_queue('q')")

@@ -10,10 +10,10 @@ import pytest
 from calls import run_all
 from internals import idle_workers
 from psycopg import sql
+from servers import installed_server
 from sessions import SECONDS, Session
 
-from pgbaton.embedded import find_bindirs, temporary_server
-from pgbaton.install import install
+from pgbaton.embedded import find_bindirs
 
 pytestmark = pytest.mark.slow
 
@@ -64,12 +64,13 @@ def test_a_half_open_listener(fifo: Session, open_session: Open) -> None:
 def small_notify_queue() -> Iterator[Session]:
     """A server of its own whose notification queue is full after half a megabyte."""
     bindir = next(b for b in find_bindirs() if b.major >= 17)
-    with temporary_server(bindir, {"max_notify_queue_pages": "64"}) as server:
-        install(server.dsn())
-        with psycopg.connect(server.dsn(), autocommit=True) as observer:
-            db = Session(server.dsn(), observer)
-            yield db
-            db.close()
+    with (
+        installed_server(bindir, {"max_notify_queue_pages": "64"}) as server,
+        psycopg.connect(server.dsn(), autocommit=True) as observer,
+    ):
+        db = Session(server.dsn(), observer)
+        yield db
+        db.close()
 
 
 def test_work_continues_when_the_notify_queue_is_full(small_notify_queue: Session) -> None:
