@@ -23,7 +23,7 @@ from psycopg import sql
 from psycopg.conninfo import make_conninfo
 from sampling import IS_PROOF
 from session_pool import SessionPool
-from sessions import Clock, Session
+from sessions import Clock, Session, seed_random
 
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
@@ -167,9 +167,10 @@ def dsn(make_database: Callable[..., str], template: str) -> str:
 
 
 @pytest.fixture
-def conn(dsn: str) -> Iterator[psycopg.Connection[Any]]:
+def conn(dsn: str, request: pytest.FixtureRequest) -> Iterator[psycopg.Connection[Any]]:
     """A connection to the database of `dsn`, in autocommit mode."""
     with psycopg.connect(dsn, autocommit=True) as connection:
+        seed_random(connection, request.node.nodeid)
         yield connection
 
 
@@ -192,7 +193,9 @@ def session_pool(races_dsn: str) -> Iterator[SessionPool]:
 
 
 @pytest.fixture
-def open_session(session_pool: SessionPool) -> Iterator[Callable[[], Session]]:
+def open_session(
+    session_pool: SessionPool, request: pytest.FixtureRequest
+) -> Iterator[Callable[[], Session]]:
     """Opens sessions to a database in which nothing was enqueued yet."""
     opened: list[Session] = []
     empty(session_pool.observer)
@@ -200,6 +203,7 @@ def open_session(session_pool: SessionPool) -> Iterator[Callable[[], Session]]:
 
     def open_one() -> Session:
         opened.append(session_pool.acquire())
+        seed_random(opened[-1].conn, f"{request.node.nodeid} {len(opened)}")
         return opened[-1]
 
     yield open_one

@@ -27,6 +27,7 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 from invariants import UNREACHABLE, assert_sound, empty
+from sessions import seed_random
 
 QUEUES = {
     "standard": ("standard", "block"),
@@ -1452,6 +1453,8 @@ def run_machine(
     conn.execute("select pg_stat_reset()")
     info = conn.info
     with psycopg.connect(info.dsn, password=info.password, autocommit=True) as second:
+        seed_random(conn, "first")
+        seed_random(second, "second")
 
         class Connected(machine):
             pass

@@ -7,8 +7,14 @@ from time import monotonic
 from typing import Any, LiteralString
 
 import psycopg
+from sampling import seeded
 
 SECONDS = 30
+
+
+def seed_random(conn: psycopg.Connection[Any], name: str = "") -> None:
+    """Makes the server's random() in this session depend only on PGBATON_SEED and the name."""
+    conn.execute("select setseed(%s)", [seeded(name).random()], prepare=False)
 
 
 class Waiting:
@@ -57,6 +63,7 @@ class Session:
     def __init__(self, dsn: str, observer: psycopg.Connection[Any]) -> None:
         self.conn = psycopg.connect(dsn, autocommit=True)
         self.conn.execute(f"set statement_timeout = '{SECONDS}s'")
+        seed_random(self.conn)
         self.pid = self.conn.info.backend_pid
         self._observer = observer
         self._thread = futures.ThreadPoolExecutor(1)

@@ -21,6 +21,7 @@ from growth import Call, Connection
 from prerequisites import require
 from public_api import ENTRIES
 from sampling import IS_PROOF, sampled
+from sessions import seed_random
 
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
@@ -85,9 +86,11 @@ def may_grow_with(name: str, call: Call) -> set[str]:
 
 def connect(dsn: str, database: str) -> Connection:
     """As a role that no grant restricts. Views are planned as if their tables were large."""
-    return psycopg.connect(
+    conn = psycopg.connect(
         dsn, dbname=database, user="app", options="-c enable_seqscan=off", autocommit=True
     )
+    seed_random(conn)
+    return conn
 
 
 def rows_by_table(conn: Connection, call: Call) -> Counter[str]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any, LiteralString
 
 import psycopg
+from sessions import seed_random
 
 DAYS = ["2030-03-01 12:00+00", "2030-03-02 12:00+00", "2030-03-03 12:00+00"]
 AT_ONCE = 10_000
@@ -26,6 +27,7 @@ class Sizes:
 
 def start(conn: psycopg.Connection[Any]) -> None:
     """Nobody but the test gathers statistics, and the clock stands."""
+    seed_random(conn)
     conn.execute("create table public.clock (instant timestamptz not null)")
     conn.execute("insert into public.clock values (%s)", [DAYS[0]])
     conn.execute(

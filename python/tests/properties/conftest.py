@@ -10,6 +10,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 from psycopg.conninfo import make_conninfo
+from sessions import seed_random
 
 settings.register_profile(
     "repeatable",
@@ -36,5 +37,6 @@ def shared(server_dsn: str, template: str) -> Iterator[psycopg.Connection[Any]]:
     with psycopg.connect(server_dsn, autocommit=True) as admin:
         admin.execute(f"create database {name} template {template}")
         with psycopg.connect(make_conninfo(server_dsn, dbname=name), autocommit=True) as conn:
+            seed_random(conn)
             yield conn
         admin.execute(f"drop database {name} with (force)")

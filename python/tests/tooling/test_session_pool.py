@@ -3,6 +3,7 @@
 from contextlib import closing
 
 import pytest
+from sampling import seeded
 from session_pool import SessionPool
 
 
@@ -29,6 +30,13 @@ def test_a_reused_session_has_no_state(pool):
     assert used.rows(state) == fresh
     assert list(used.conn.notifies(timeout=0)) == []
     pool.release(used)
+
+
+def test_the_draws_of_a_session_depend_only_on_the_seed_and_the_test(db, conn, request):
+    for connection, name in ((db.conn, f"{request.node.nodeid} 1"), (conn, request.node.nodeid)):
+        first = connection.execute("select random()").fetchone()
+        connection.execute("select setseed(%s)", [seeded(name).random()])
+        assert connection.execute("select random()").fetchone() == first
 
 
 def test_a_busy_or_dead_session_is_not_reused(pool):
