@@ -240,6 +240,7 @@ def run_file(
     flags = [part for variable in variables for part in ("-v", variable)]
     share = SAMPLED_SHARE if args.sample else 1
     flags += ["-c", f"set tap.seed = {SEED}; set tap.share = {share}"]
+    flags += ["-c", f"set seed = {draw_for(path)}"]  # of the server's random()
     if args.check_usage:
         flags += ["-c", "set track_functions = 'all'"]
     try:
@@ -262,6 +263,11 @@ def run_file(
 
 def display_name(path: Path) -> str:
     return str(path.relative_to(ROOT)) if path.is_relative_to(ROOT) else str(path)
+
+
+def draw_for(path: Path) -> float:
+    """A number from 0 to 1 that depends only on PGBATON_SEED and the file."""
+    return random.Random(f"{SEED} {display_name(path)}").random()  # noqa: S311
 
 
 def run_target(
@@ -437,7 +443,9 @@ def collect(paths: list[Path], pattern: str) -> list[Path]:
     found: set[Path] = set()
     for path in (p.resolve() for p in paths):
         found.update(path.rglob("*.pg") if path.is_dir() else [path])
-    return sorted(p for p in found if re.search(pattern, display_name(p)))
+    rank = path_list.longest_first(ROOT)
+    chosen = [p for p in found if re.search(pattern, display_name(p))]
+    return sorted(chosen, key=lambda path: (rank(display_name(path)), path))
 
 
 def files_for(target: Target, files: list[Path], share: float) -> list[Path]:
@@ -447,7 +455,7 @@ def files_for(target: Target, files: list[Path], share: float) -> list[Path]:
     def is_chosen(path: Path) -> bool:
         if path in NEEDED_EXTENSIONS:
             return NEEDED_EXTENSIONS[path] in extensions
-        return random.Random(f"{SEED} {display_name(path)}").random() < share  # noqa: S311
+        return draw_for(path) < share
 
     return list(filter(is_chosen, files))
 

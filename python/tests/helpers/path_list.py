@@ -2,11 +2,12 @@
 
 Blank lines separate groups. A group starts with its reason in `#` lines. Each other line is a
 `folder/`, a file or a `file::test`, relative to the repository, and may contain `*`.
+`keep ENTRY` takes tests out of the list again.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from fnmatch import fnmatchcase
 from pathlib import Path
 
@@ -35,3 +36,22 @@ def matches(entries: Iterable[str], name: str) -> bool:
         fnmatchcase(name if "::" in entry else file, entry + "*" * entry.endswith("/"))
         for entry in entries
     )
+
+
+def has(entries: list[str], name: str) -> bool:
+    """Whether the list has this file or `file::test`, after its `keep` entries."""
+    kept = (entry.removeprefix("keep ") for entry in entries if entry.startswith("keep "))
+    return matches(entries, name) and not matches(kept, name)
+
+
+def unused(entries: list[str], names: list[str]) -> list[str]:
+    """The entries that match none of the names."""
+    plain = [entry.removeprefix("keep ") for entry in entries]
+    return [entry for entry in plain if not any(matches([entry], name) for name in names)]
+
+
+def longest_first(root: Path) -> Callable[[str], int]:
+    """A sort key for names of files. An older release's tree has no list, and keeps its order."""
+    file = root / "python/tests/longest_files.txt"
+    ranks = {name: rank for rank, name in enumerate(read(file) if file.exists() else ())}
+    return lambda name: ranks.get(name, len(ranks))

@@ -1,6 +1,7 @@
 """A pytest plugin: `--tier=integration` runs the tests marked `slow`, `--tier=fast` the others.
 
-It also gives that mark to the tests of slow_tests.txt.
+It also gives that mark to the tests of slow_tests.txt, and `proof` to those of proof_tests.txt.
+The files of longest_files.txt run first.
 """
 
 from __future__ import annotations
@@ -8,10 +9,13 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+import path_list
 import pytest
 
+PROOF_TESTS = "python/tests/proof_tests.txt"
 SLOW_FILE = re.compile(rb"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
 LISTED = pytest.StashKey[set[str]]()
+FOR_PROOF = pytest.StashKey[list[str]]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -22,11 +26,16 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "slow: run by make test-integration, not by make test")
     file = config.rootpath / "python/tests/slow_tests.txt"  # an older release's tree has none
     config.stash[LISTED] = set(file.read_text("utf-8").splitlines() if file.exists() else ())
+    file = config.rootpath / PROOF_TESTS
+    config.stash[FOR_PROOF] = path_list.read(file) if file.exists() else []
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    if item.nodeid.partition("[")[0] in item.config.stash[LISTED]:
+    test = item.nodeid.partition("[")[0]
+    if test in item.config.stash[LISTED]:
         item.add_marker(pytest.mark.slow)
+    if path_list.has(item.config.stash[FOR_PROOF], test):
+        item.add_marker(pytest.mark.proof)
 
 
 def tier_of(item: pytest.Item) -> str:
@@ -41,6 +50,8 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    rank = path_list.longest_first(config.rootpath)
+    items.sort(key=lambda item: rank(item.nodeid.partition("::")[0]))
     if tier := config.getoption("tier"):
         others = {item for item in items if tier_of(item) != tier}
         config.hook.pytest_deselected(items=[item for item in items if item in others])

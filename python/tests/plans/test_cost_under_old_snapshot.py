@@ -492,7 +492,7 @@ NOT_COUNTED = {
     "job_statuses": "is called for the few examples of queue_progress",
     "worker_last_seen": "reads what worker_heartbeat reads",
 }
-QUICK = (
+SHORT = (
     "a tenant with limits",
     "an idle worker of a tenant with limits",
     "a tenant of many types, one of them without a worker",
@@ -506,6 +506,13 @@ QUICK = (
     "max_running",
     "a rate",
     "key_limit, many keys",
+)
+# The short runs that CI keeps.
+QUICK = (
+    "a tenant with limits",
+    "claims of one from bulk spans",
+    "completed and claimed in one call",
+    "one by one, under REPEATABLE READ",
 )
 
 SETUP = """
@@ -589,7 +596,7 @@ def test_each_call_of_producers_and_workers_is_counted() -> None:
 @pytest.mark.parametrize(
     ("way", "jobs"),
     [
-        *((way, 1000) for way in QUICK),
+        *(pytest.param(w, 1000, marks=() if w in QUICK else pytest.mark.proof) for w in SHORT),
         *(
             pytest.param(way, 20000, marks=[pytest.mark.proof, pytest.mark.timeout(3600)])
             for way in WAYS

@@ -76,7 +76,7 @@ class Runner:
 
     def __call__(self, *options: str, **files: str) -> Run:
         source, build = self.folder / "pg", self.folder / "build"
-        source.mkdir()
+        source.mkdir(exist_ok=True)
         for name, text in files.items():
             (source / f"{name}.pg").write_text(text, "utf-8")
         places = [str(source), "--dsn", self.dsn, "--output", str(build)]
@@ -104,6 +104,12 @@ def test_a_good_file_passes(run: Runner) -> None:
     assert [case.get("name") for case in done.suite("good.pg")] == ["1 - fine"]
     (tap,) = done.build.glob("tap/*/**/good.tap")
     assert "ok 1 - fine" in tap.read_text()
+
+
+def test_a_file_draws_the_same_random_numbers_in_each_run(run: Runner) -> None:
+    text = "select plan(1); select pass(random()::text);"
+    first, second = (run(draw=text).suite("draw.pg")[0].get("name") for _ in range(2))
+    assert first == second
 
 
 def test_every_defect_fails_its_file(run: Runner) -> None:

@@ -1,5 +1,6 @@
 """Every test is in exactly one tier, and the fast tier notices an unused command or route."""
 
+import behaviour
 import path_list
 import pytest
 import usage
@@ -44,6 +45,14 @@ def test_an_entry_needs_a_reason(tmp_path):
     file.write_text("# Why.\na.py\n\nb/\n")
     with pytest.raises(ValueError, match="no reason for b/"):
         path_list.read(file)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["longest_files.txt", "proof_tests.txt"])
+def test_each_entry_names_a_test(name):
+    """A renamed test would otherwise leave CI's sample without a word."""
+    tests = [test for own in behaviour.tests_by_file(behaviour.ROOT).values() for test in own]
+    assert path_list.unused(path_list.read(behaviour.TESTS / name), tests) == []
 
 
 def test_a_call_counts_only_for_its_own_command_or_route():

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shutil
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import frozen
@@ -22,8 +22,17 @@ TO_NEXT = ["checkout plain", "checkout extension"]
 _FRESH: dict[tuple[Path, bool], set[frozen.Fact]] = {}
 
 
-def routes(*names: str) -> pytest.MarkDecorator:
-    return pytest.mark.parametrize("route", names, indirect=True)
+def sampled_by_release(case: object) -> object:
+    """Leaves a case to `make proof` if it starts with a release between the oldest and the last.
+
+    An upgrade from the oldest runs every migration, and their checksums are frozen.
+    """
+    is_between = isinstance(case, str) and case.split()[0] in frozen.EARLIER[1:-1]
+    return pytest.param(case, marks=pytest.mark.proof) if is_between else case
+
+
+def routes(*names: object) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("route", list(map(sampled_by_release, names)), indirect=True)
 
 
 @dataclass
@@ -32,6 +41,7 @@ class ExtensionServer:
 
     server: embedded.Server
     folder: Path
+    templates: set[str] = field(default_factory=set)
 
     def provide(self, scripts: Path) -> None:
         """Makes these scripts the ones that `create extension` and its updates find."""
@@ -39,11 +49,11 @@ class ExtensionServer:
         shutil.copytree(scripts, self.folder / "extension")
         (self.folder / "extension").chmod(0o755)
 
-    def database(self, name: str, tcp: bool = False) -> str:
+    def database(self, name: str, tcp: bool = False, template: str = "template1") -> str:
         """A new database; one of that name is dropped first."""
         self.drop(name)
         with psycopg.connect(self.server.dsn(), autocommit=True) as conn:
-            conn.execute(f'create database "{name}"'.encode())
+            conn.execute(f'create database "{name}" template "{template}"'.encode())
         return self.server.dsn(dbname=name, tcp=tcp)
 
     def drop(self, name: str) -> None:
@@ -66,10 +76,12 @@ class Upgrade:
         return _assemble.version(self.tree)
 
     def install(self, version: str, name: str, tcp: bool = False) -> str:
-        """A new database with this version in it; returns its DSN."""
-        dsn = self.server.database(name, tcp)
-        self.put(version, dsn)
-        return dsn
+        """A new database with this version in it, copied from a template; returns its DSN."""
+        template = f"{version} {'extension' if self.is_extension else 'plain'}"
+        if template not in self.server.templates:
+            self.put(version, self.server.database(template))
+            self.server.templates.add(template)
+        return self.server.database(name, tcp, template)
 
     def put(self, version: str, dsn: str) -> None:
         """Installs this version into a database that is empty."""

@@ -6,7 +6,7 @@ import frozen
 import psycopg
 import pytest
 from invariants import assert_sound
-from routes import FROM_FORMAT_1, Upgrade, routes
+from routes import FROM_FORMAT_1, Upgrade, routes, sampled_by_release
 
 pytestmark = pytest.mark.slow
 
@@ -96,7 +96,7 @@ def read(conn):
     return [row for query in READS for (row,) in conn.execute(query)]
 
 
-@pytest.fixture(scope="module", params=[frozen.FORMAT_1, *frozen.EARLIER])
+@pytest.fixture(scope="module", params=[frozen.FORMAT_1, *map(sampled_by_release, frozen.EARLIER)])
 def upgraded(request, extension_server, scripts_from):
     route = Upgrade(extension_server, False, request.param, *scripts_from(request.param))
     dsn = route.install(route.old, "stored")
