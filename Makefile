@@ -30,7 +30,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 .NOTPARALLEL:
-.PHONY: help help-all build install lint fmt sync test test-integration test-behaviour tier-sql tier-python \
+.PHONY: help help-all build install lint lint-changed fmt sync test test-integration test-behaviour tier-sql tier-python \
 	test-sql test-majors test-python test-slow test-spark \
 	test-spark-oldest test-spark-versions \
 	coverage check check-rest check-tests check-spark check-demo check-behaviour check-integration \
@@ -55,8 +55,8 @@ install: build ### install the extension files into the server of PG_CONFIG (PGX
 lint: tools $(VENV)/.dev build/biome ## check style and types; changes nothing
 	@! grep -rniE 'create( or replace)? (function|procedure)' migrations --include='*.sql' \
 		|| { echo "a migration must not create a function" >&2; exit 1; }
-	$(PY) .ci/lint_sql.py $(LINTED_SQL)
-	$(PY) .ci/spot.py
+	$(PY) .ci/lint_sql.py $(LINTED_SQL) $(LINT_SINCE)
+	$(PY) .ci/spot.py $(LINT_SINCE)
 	$(PY) .ci/sql_text.py
 	$(VENV)/bin/ruff check .
 	$(VENV)/bin/ruff format --check .
@@ -65,6 +65,10 @@ lint: tools $(VENV)/.dev build/biome ## check style and types; changes nothing
 	$(PY) python/docs/states.py --check
 	$(VENV)/bin/lint-imports --no-cache --no-logo
 	$(VENV)/bin/mypy
+
+# sqlfluff and pgspot get only the uncommitted files. The other checks are quick, or have a cache.
+lint-changed: LINT_SINCE := --since=HEAD
+lint-changed: lint ## the same in seconds, for what is not committed; run it before each commit
 
 fmt: $(VENV)/.dev ## format Python and the SQL outside function bodies
 	$(VENV)/bin/ruff check --fix .
@@ -98,8 +102,10 @@ test-sql: $(VENV)/.dev build ### run the pgTAP files on the newest PostgreSQL he
 	@$(call timed,test-sql,$(PY) pgtap/run.py $(SAMPLE) $(TEST_FLAGS))
 
 # test-sql covers the oldest and the newest supported major.
-test-majors: $(VENV)/.dev build build/postgresql-16 build/postgresql-17 ### the pgTAP files on those in between
-	@$(call timed,test-majors,$(PY) pgtap/run.py $(addprefix --bindir $(CURDIR)/build/postgresql-,16/bin 17/bin))
+MAJORS_NEEDS := $(VENV)/.dev build build/postgresql-16 build/postgresql-17
+MAJORS_FLAGS := $(addprefix --bindir $(CURDIR)/build/postgresql-,16/bin 17/bin)
+test-majors: $(MAJORS_NEEDS) ### the pgTAP files on those in between
+	@$(call timed,test-majors,$(PY) pgtap/run.py $(MAJORS_FLAGS))
 
 coverage: $(VENV)/.dev build profiler ### statement coverage of the PL/pgSQL functions
 	@$(call timed,coverage,$(PY) pgtap/coverage.py)
@@ -112,7 +118,8 @@ test-slow: tools $(VENV)/.dev build/node build/axe ### run the pytest tests mark
 	@$(call timed,test-slow,$(PYTEST) -m "slow and not proof" --ignore=python/tests/spark \
 		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-slow.xml)
 
-test-spark: $(VENV)/.dev $(VENV)/.demo $(if $(findstring not proof,$(SPARK_TESTS)),,$(VENV)/spark.jsa $(VENV)/airflow/.installed) ## run the Spark tests
+LONG_SPARK_NEEDS := $(VENV)/spark.jsa $(VENV)/airflow/.installed
+test-spark: $(VENV)/.dev $(VENV)/.demo $(if $(findstring not proof,$(SPARK_TESTS)),,$(LONG_SPARK_NEEDS)) ## run the Spark tests
 	@$(call timed,test-spark,$(PYTEST) python/tests/spark -m "$(SPARK_TESTS)" \
 		-n $(SPARK_PROCESSES) $(if $(findstring not proof,$(SPARK_TESTS)),$(SAMPLE)) --junitxml=build/junit-spark.xml)
 

@@ -41,15 +41,20 @@ def has_settings(file: Path, release: str) -> bool:
     return any(git("grep", "-E", *each, "--", str(file), good_exits=(0, 1)) for each in searches)
 
 
+def changed_files(commit: str) -> list[Path]:
+    """Those that differ from the commit's, including deleted and untracked ones."""
+    names = git("diff", "-z", "--name-only", "--no-renames", commit, "--")
+    names += git("ls-files", "-z", "--others", "--exclude-standard")
+    return sorted({Path(name) for name in names.split("\0") if name})
+
+
 def paths_to_lint(folders: list[str], release: str) -> list[str]:
     """The files that have changed, committed or not; or the whole folders."""
     try:
-        names = git("diff", "-z", "--name-only", "--no-renames", release, "--")
-        names += git("ls-files", "-z", "--others", "--exclude-standard")
+        changed = changed_files(release)
         then = git("show", f"{release}:.ci/constraints.txt", f"{release}:Makefile").splitlines()
     except OSError:
         return folders
-    changed = sorted({Path(name) for name in names.split("\0") if name})
     now = {f"sqlfluff=={version('sqlfluff')}", f"LINTED_SQL := {' '.join(folders)}"}
     if not now.issubset(then) or any(has_settings(file, release) for file in changed):
         return folders
@@ -74,9 +79,10 @@ def lint(paths: list[str]) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folders", nargs="+")
-    folders = parser.parse_args().folders
-    paths = paths_to_lint(folders, last_release())
-    print("sqlfluff:", "all files" if paths == folders else f"{len(paths)} changed files")
+    parser.add_argument("--since", metavar="COMMIT", help="instead of the last release")
+    args = parser.parse_args()
+    paths = paths_to_lint(args.folders, args.since or last_release())
+    print("sqlfluff:", "all files" if paths == args.folders else f"{len(paths)} changed files")
     return lint(paths)
 
 

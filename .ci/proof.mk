@@ -1,76 +1,118 @@
-# `make proof` and its parts. Each part can run alone.
+# `make proof` and its parts. Each part can run alone, and proof.sh records the state in which it passed.
 
-PROOF_PARTS := proof-lint proof-sql proof-majors proof-pairs-snapshots proof-pairs-waits proof-races proof-pitfalls \
-	proof-flat proof-histories proof-workers proof-rest proof-behaviour proof-coverage
-.PHONY: proof prove proof-pairs proof-flat-maintenance proof-summary $(PROOF_PARTS)
+# $(call slices,NAME,2) is NAME-1of2 NAME-2of2: parts that share the cases of NAME, each well under an hour.
+slices = $(foreach n,$(shell seq $(2)),$(1)-$(n)of$(2))
+PAIRS_SNAPSHOTS := $(call slices,proof-pairs-snapshots,2)
+PAIRS_WAITS := $(call slices,proof-pairs-waits,2)
+RACES := $(call slices,proof-races,4)
+FLAT := $(call slices,proof-flat,2)
+HISTORIES := $(call slices,proof-histories,4)
+WORKERS := $(call slices,proof-workers,2)
+REST := $(call slices,proof-rest,2)
+SPARK := $(call slices,proof-spark,3)
+BEHAVIOUR := $(call slices,proof-behaviour,8)
+PROOF_PARTS := proof-lint proof-sql proof-majors $(PAIRS_SNAPSHOTS) $(PAIRS_WAITS) $(RACES) proof-pitfalls $(FLAT) \
+	$(HISTORIES) $(WORKERS) proof-dashboard proof-upgrades proof-tooling $(REST) $(SPARK) $(BEHAVIOUR) proof-coverage
+.PHONY: proof prove proof-pairs proof-pairs-snapshots proof-pairs-waits proof-races proof-flat proof-histories \
+	proof-workers proof-rest proof-spark proof-behaviour proof-flat-maintenance proof-summary $(PROOF_PARTS)
+
+# A part whose tests could not all run has not passed.
+$(PROOF_PARTS) proof-summary: export TEST_FLAGS := --no-skips $(TEST_FLAGS)
 
 # One process per core, so that the long tests do not use up each other's time limits.
 PROOF_PROCESSES ?= $(if $(filter 0,$(TEST_PROCESSES)),0,$(shell n=$$(nproc); echo $$((n < 8 ? n : 8))))
 PROOF_NEEDS := $(VENV)/.dev build tools build/node build/axe
-# $(1) selects the tests.
-proof_pytest = $(call timed,$@,PGBATON_PROOF=1 $(PYTEST) -m "not spark" $(1) -n $(PROOF_PROCESSES) \
-	--junitxml=build/junit-$@.xml)
+part = .ci/proof.sh run $@
+results = .proof/$@
+slice = $(addprefix --slice=,$*)
+proof_pytest = env PGBATON_PROOF=1 $(PYTEST) -n $(PROOF_PROCESSES)
+pytest_part = $(part) $(proof_pytest) $(slice) --junitxml=$(results)/junit.xml
 in_tests = $(addprefix python/tests/,$(1))
 without = $(addprefix --ignore=python/tests/,$(1))
 
-PAIRS := $(patsubst python/tests/%,%,$(wildcard python/tests/matrices/test_all_pairs_*.py))
-FLAT := plans/test_cost_under_old_snapshot.py
-RACES := matrices queue
-PLANS := plans
-HISTORIES := faults history properties
-WORKERS := worker_matrix
+PAIRS_FILES := $(patsubst python/tests/%,%,$(wildcard python/tests/matrices/test_all_pairs_*.py))
+FLAT_FILE := plans/test_cost_under_old_snapshot.py
+RACE_FOLDERS := matrices queue
+HISTORY_FOLDERS := faults history properties
+UPGRADE_FOLDERS := compatibility upgrade
 
-proof: ### run all parts below and sum them up (takes hours)
-	@rm -rf build/junit build/junit-*.xml build/behaviour build/stages.txt
+proof: ### run the parts below that have not passed on this code, and sum up (takes hours)
 	@$(call timed,proof,$(MAKE) --no-print-directory --keep-going $(PROOF_PARTS) proof-summary)
 
 proof-lint: $(VENV)/.dev ### sqlfluff on all SQL; `make lint` gives it only what changed since the last release
-	$(VENV)/bin/sqlfluff lint --processes 0 $(LINTED_SQL)
+	@$(part) $(VENV)/bin/sqlfluff lint --processes 0 $(LINTED_SQL)
 
-proof-sql: profiler ### every pgTAP file, unsampled, on each installed PostgreSQL
-	@$(MAKE) --no-print-directory test-sql SAMPLE=
+proof-sql: profiler $(VENV)/.dev build ### every pgTAP file, unsampled, on each installed PostgreSQL
+	@$(part) $(PY) pgtap/run.py $(TEST_FLAGS) --output $(results)
 
-proof-majors: test-majors ### the same on PostgreSQL 16 and 17
+proof-majors: $(MAJORS_NEEDS) ### the same on PostgreSQL 16 and 17
+	@$(part) $(PY) pgtap/run.py $(MAJORS_FLAGS) --output $(results)
 
 proof-pairs: proof-pairs-snapshots proof-pairs-waits
 
-proof-pairs-snapshots: $(PROOF_NEEDS) ### all pairs of writing calls, the second on an older snapshot
-	@$(call proof_pytest,python/tests/matrices/test_all_pairs_snapshots.py --dist=load)
+proof-pairs-snapshots: $(PAIRS_SNAPSHOTS) ### all pairs of writing calls, the second on an older snapshot
+$(PAIRS_SNAPSHOTS): proof-pairs-snapshots-%: $(PROOF_NEEDS)
+	@$(pytest_part) python/tests/matrices/test_all_pairs_snapshots.py --dist=load
 
-proof-pairs-waits: $(PROOF_NEEDS) ### all pairs of writing calls, the second before the first commits
-	@$(call proof_pytest,python/tests/matrices/test_all_pairs_waits.py --dist=load)
+proof-pairs-waits: $(PAIRS_WAITS) ### all pairs of writing calls, the second before the first commits
+$(PAIRS_WAITS): proof-pairs-waits-%: $(PROOF_NEEDS)
+	@$(pytest_part) python/tests/matrices/test_all_pairs_waits.py --dist=load
 
-proof-races: $(PROOF_NEEDS) ### races and the other matrices
-	@$(call proof_pytest,$(call in_tests,$(RACES)) $(call without,$(PAIRS)))
+proof-races: $(RACES) ### races and the other matrices
+$(RACES): proof-races-%: $(PROOF_NEEDS)
+	@$(pytest_part) $(call in_tests,$(RACE_FOLDERS)) $(call without,$(PAIRS_FILES))
 
 proof-pitfalls: $(PROOF_NEEDS) ### plans on large tables
-	@$(call proof_pytest,$(call in_tests,$(PLANS)) $(call without,$(FLAT)))
+	@$(pytest_part) python/tests/plans $(call without,$(FLAT_FILE))
 
 # Each case has its own database, so the cases of this one file can be distributed.
-proof-flat: $(PROOF_NEEDS) ### the cost of calls under an old snapshot
-	@$(call proof_pytest,$(call in_tests,$(FLAT)) --dist=load)
+proof-flat: $(FLAT) ### the cost of calls under an old snapshot
+$(FLAT): proof-flat-%: $(PROOF_NEEDS)
+	@$(pytest_part) $(call in_tests,$(FLAT_FILE)) --dist=load
 
-proof-flat-maintenance: $(PROOF_NEEDS) ### only the maintenance case of proof-flat
-	@$(call proof_pytest,$(call in_tests,$(FLAT)) -k maintenance)
+proof-flat-maintenance: $(PROOF_NEEDS) ### only the maintenance case of proof-flat; not recorded
+	@$(call timed,$@,$(proof_pytest) $(call in_tests,$(FLAT_FILE)) -k maintenance)
 
-proof-histories: $(PROOF_NEEDS) ### crashes, random histories and planted faults
-	@$(call proof_pytest,$(call in_tests,$(HISTORIES)))
+proof-histories: $(HISTORIES) ### crashes, random histories and planted faults
+$(HISTORIES): proof-histories-%: $(PROOF_NEEDS)
+	@$(pytest_part) $(call in_tests,$(HISTORY_FOLDERS))
 
 # One process runs the cases of the matrix side by side.
-proof-workers: $(PROOF_NEEDS) ### every mode of the worker against stalls, outages, kills, pauses and deployments
-	@$(call proof_pytest,$(call in_tests,$(WORKERS)))
+proof-workers: $(WORKERS) ### every mode of the worker against stalls, outages, kills, pauses and deployments
+$(WORKERS): proof-workers-%: $(PROOF_NEEDS)
+	@$(pytest_part) python/tests/worker_matrix
 
-proof-rest: $(PROOF_NEEDS) ### every other pytest case, except Spark's
-	@$(call proof_pytest,python/tests $(call without,$(RACES) $(PLANS) $(HISTORIES) $(WORKERS) spark))
+proof-dashboard: $(PROOF_NEEDS) ### the dashboard in a browser
+	@$(pytest_part) python/tests/gateway/dashboard
 
-proof-behaviour: ### every case of the last release's tests against this code, including Spark's
-	@$(MAKE) --no-print-directory test-behaviour BEHAVIOUR_FLAGS=--all TEST_PROCESSES=$(PROOF_PROCESSES)
+proof-upgrades: $(PROOF_NEEDS) ### upgrades from every release, and the record of the public API
+	@$(pytest_part) $(call in_tests,$(UPGRADE_FOLDERS))
 
-proof-coverage: coverage ### statement coverage
+proof-tooling: $(PROOF_NEEDS) ### the test runners, the linters and the benchmarks
+	@$(pytest_part) python/tests/tooling
 
-proof-summary: $(VENV)/.dev ### count the passed and failed tests of the parts that ran
-	@$(PY) .ci/total.py
+proof-rest: $(REST) ### every pytest case that no other part has
+$(REST): proof-rest-%: $(PROOF_NEEDS)
+	@$(pytest_part) python/tests $(call without,$(RACE_FOLDERS) plans $(HISTORY_FOLDERS) worker_matrix \
+		gateway/dashboard $(UPGRADE_FOLDERS) tooling spark)
 
-# All pytest parts in one run.
+proof-spark: $(SPARK) ### the tests of `make test-spark`
+$(SPARK): PROOF_PROCESSES = $(SPARK_PROCESSES)
+$(SPARK): proof-spark-%: $(PROOF_NEEDS) $(VENV)/.demo $(LONG_SPARK_NEEDS)
+	@$(pytest_part) python/tests/spark
+
+# The other parts run the tests that are the same today.
+proof-behaviour: $(BEHAVIOUR) ### every case of the last release's tests that differ from today's
+$(BEHAVIOUR): proof-behaviour-%: $(PROOF_NEEDS) $(VENV)/.demo $(LONG_SPARK_NEEDS)
+	@$(part) $(PY) python/tests/helpers/behaviour.py --all --skip-unchanged $(slice) -n $(PROOF_PROCESSES) \
+		$(TEST_FLAGS) --output $(results)
+
+proof-coverage: profiler $(VENV)/.dev build ### statement coverage
+	@$(part) $(PY) pgtap/coverage.py
+
+proof-summary: ### name the parts that are missing or stale, and count the tests of the others
+	@.ci/proof.sh summary $(PROOF_PARTS)
+
+# All pytest parts except Spark's in one run, which is not recorded.
 prove: $(PROOF_NEEDS)
-	@$(call proof_pytest,--ignore=python/tests/spark)
+	@$(call timed,$@,$(proof_pytest) $(call without,spark))

@@ -7,11 +7,14 @@ them, and all that call them pin it (pgtap/conventions.pg), so they are read as 
 
 from __future__ import annotations
 
+import argparse
 import re
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+from lint_sql import changed_files
 
 ROOT = Path(__file__).resolve().parents[1]
 SPOT = Path(sys.executable).parent / "pgspot"
@@ -36,8 +39,15 @@ def readable(path: Path) -> str:
 
 
 def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--since", metavar="COMMIT", help="only the files that differ from it")
+    since = parser.parse_args().since
     head = (ROOT / "sql" / "wrap" / "head.sql").read_text()
     sources = [*ROOT.glob("functions/**/*.sql"), *ROOT.glob("sql/*/*.sql")]
+    if since:
+        sources = [ROOT / file for file in changed_files(since) if ROOT / file in sources]
+    if not sources:  # pgspot would read its standard input
+        return 0
     with tempfile.TemporaryDirectory() as folder:
         copies = []
         for path in sorted(sources):

@@ -1,6 +1,6 @@
-"""Sums up the JUnit files and the stages of .ci/run in build/; exits 1 unless all is well.
+"""Sums up the JUnit files and the stages of .ci/run; exits 1 unless all is well.
 
-The last line is 'N passed, N failed'.
+It reads the folders that it is given, or build/. The last line is 'N passed, N failed'.
 """
 
 from __future__ import annotations
@@ -10,19 +10,20 @@ import xml.etree.ElementTree as ET
 from collections import defaultdict
 from pathlib import Path
 
-STAGES = Path("build/stages.txt")
+STAGES = "stages.txt"
 """A line for each stage: its name, seconds and exit code."""
 WITHOUT_TESTS = {"set-up", "lint", "demo"}
 SLOWEST = 20
 
 
-def read_stages() -> list[tuple[str, int, int]]:
-    lines = STAGES.read_text().splitlines() if STAGES.exists() else []
+def read_stages(folders: list[Path]) -> list[tuple[str, int, int]]:
+    files = [file for folder in folders for file in folder.glob(STAGES)]
+    lines = [line for file in files for line in file.read_text().splitlines()]
     return [(name, int(seconds), int(code)) for name, seconds, code in map(str.split, lines)]
 
 
-def read_cases() -> list[ET.Element]:
-    files = sorted(Path("build").rglob("*.xml"))
+def read_cases(folders: list[Path]) -> list[ET.Element]:
+    files = sorted(file for folder in folders for file in folder.rglob("*.xml"))
     # Our own tests wrote them.
     return [case for file in files for case in ET.parse(file).iter("testcase")]  # noqa: S314
 
@@ -37,7 +38,8 @@ def print_slowest(cases: list[ET.Element]) -> None:
 
 
 def main() -> int:
-    cases, stages = read_cases(), read_stages()
+    folders = [Path(name) for name in sys.argv[1:] or ["build"]]
+    cases, stages = read_cases(folders), read_stages(folders)
     print_slowest(cases)
     for name, seconds, code in stages:
         print(f"stage {name}: {seconds} s{', FAILED' if code else ''}")

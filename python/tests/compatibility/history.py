@@ -24,5 +24,5 @@ def show(commit, path):
     found = subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True)
     if found.returncode != 0:
         pytest.skip(f"needs a git clone that contains commit {commit}")
-    command = ["git", "show", f"{commit}:./{path}"]
+    command = ["git", "show", f"{commit}:{path}"]
     return subprocess.run(command, cwd=ROOT, capture_output=True, check=True).stdout.decode("utf-8")

@@ -18,6 +18,8 @@ from pathlib import Path
 
 import path_list
 from behaviour_sample import draw, is_spark
+from sampling import parse_slice
+from tiers import PROOF_TESTS
 from unchanged import Change, changes, is_test
 
 from pgbaton.embedded import default_bindir
@@ -35,6 +37,7 @@ HELPERS = (
     "pgtap/lib/internals_woken.sql",
     "python/tests/apps/conftest.py",
     "python/tests/cli/conftest.py",
+    "python/tests/compatibility/history.py",
     "python/tests/helpers/internals.py",
     "python/tests/helpers/invariants.py",
     "python/tests/helpers/sessions.py",
@@ -46,7 +49,7 @@ HELPERS = (
 )
 # Every Python test loads the harness. It makes databases and selects tests.
 PLUGINS = ("most_cases", "prerequisites", "sampling", "tiers", "usage")
-LOADED = (*PLUGINS, "polling", "profiled", "session_pool")
+LOADED = (*PLUGINS, "path_list", "polling", "profiled", "session_pool")
 HARNESS = ("python/tests/conftest.py", *(f"python/tests/helpers/{name}.py" for name in LOADED))
 IMPORTED = ("python", "python/tests/helpers")
 NO_TESTS_COLLECTED = 5
@@ -70,6 +73,7 @@ def make_tree(tree: Path, code: Path) -> None:
         sys.exit(f"this check needs a git clone that contains commit {BASELINE[:8]}")
     tree.mkdir(parents=True)
     subprocess.run(["tar", "-x", "-C", tree], input=archive.stdout, check=True)
+    (tree / PROOF_TESTS).unlink(missing_ok=True)  # CI also checks an edited test of that list
     copy(code, tree, PRODUCT)
     copy(ROOT, tree, HELPERS + HARNESS)
     # The current helpers and the list of releases may name files that the baseline does not have.
@@ -98,17 +102,10 @@ def tests_by_file(tree: Path) -> dict[str, list[str]]:
 
 def select(files: dict[str, list[str]], entries: list[str]) -> list[str]:
     """The tests that remain. Raises ValueError for an entry that names none."""
-    excluded = [entry for entry in entries if not entry.startswith("keep ")]
-    included = [entry.removeprefix("keep ") for entry in entries if entry not in excluded]
-    for entry in excluded + included:
-        if not any(path_list.matches([entry], test) for tests in files.values() for test in tests):
-            raise ValueError(f"{EXCEPTIONS.name}: {entry} names no test of {BASELINE[:8]}")
-    return [
-        test
-        for tests in files.values()
-        for test in tests
-        if path_list.matches(included, test) or not path_list.matches(excluded, test)
-    ]
+    tests = [test for own in files.values() for test in own]
+    if unused := path_list.unused(entries, tests):
+        raise ValueError(f"{EXCEPTIONS.name}: {unused[0]} names no test of {BASELINE[:8]}")
+    return [test for test in tests if not path_list.has(entries, test)]
 
 
 def shortened(files: dict[str, list[str]], tests: list[str]) -> list[str]:
@@ -137,11 +134,11 @@ def run_pytest(tree: Path, name: str, tests: list[str], flags: list[str], is_pro
     return subprocess.run(command, cwd=tree, env=environment, check=False).returncode
 
 
-def changed_sample(tests: list[str], tree: Path) -> dict[str, int | None]:
-    """The tests that CI runs, each with the most cases to run of it."""
+def changed_tests(tests: list[str], tree: Path, is_proof: bool) -> dict[str, int | None]:
+    """Those that differ from today's, or CI's sample of them, each with its most cases to run."""
     changed = changes(tests, tree, ROOT, HARNESS)
-    drawn = draw(changed, tree)
-    print(f"{len(tests) - len(changed)} tests of {BASELINE[:8]} run unchanged in the current tiers")
+    drawn = dict.fromkeys(changed) if is_proof else draw(changed, tree)
+    print(f"{len(tests) - len(changed)} tests of {BASELINE[:8]} are the same today")
     for change in Change:
         own = {test for test in changed if changed[test] is change}
         print(
@@ -158,15 +155,15 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--code", type=Path, default=ROOT, help="another checkout to test")
     parser.add_argument("--output", type=Path, default=ROOT / "build")
     parser.add_argument("--no-skips", action="store_true", help="fail if a test cannot run here")
-    form = parser.add_mutually_exclusive_group()
-    form.add_argument(
+    parser.add_argument(
         "--skip-unchanged",
         action="store_true",
-        help="only the tests that differ from today's, or a sample if they are many",
+        help="only the tests that differ from today's; without --all, a sample if they are many",
     )
-    form.add_argument(
+    parser.add_argument(
         "--all", action="store_true", help="every case, also those of Spark and of make proof"
     )
+    parser.add_argument("--slice", default="1of1", metavar="KofN", help="run one of N equal shares")
     parser.add_argument("--collect-only", action="store_true", help="list the tests")
     return parser.parse_args()
 
@@ -185,23 +182,24 @@ def main() -> None:
         sys.exit(f"no test matches {args.k}")
 
     flags = ["--sample"] * (not args.all) + ["--no-skips"] * args.no_skips
-    pytest_flags, good_exits = flags + ["--collect-only"] * args.collect_only, {0}
+    pytest_flags = [*flags, f"--slice={args.slice}"] + ["--collect-only"] * args.collect_only
+    good_exits = {0}
     if args.skip_unchanged:
-        most_cases = changed_sample(tests, tree)
+        most_cases = changed_tests(tests, tree, args.all)
         (limits := tree.parent / "sample.json").write_text(json.dumps(most_cases, indent=0))
         tests = list(most_cases)
         pytest_flags += ["-p", "most_cases", f"--most-cases={limits}"]
-        good_exits.add(NO_TESTS_COLLECTED)  # all cases of the sample may be marked proof
+        good_exits.add(NO_TESTS_COLLECTED)  # the slice or the mark `proof` may leave no case
     tests = shortened(files, tests)
 
     passed = []
-    sql = [test for test in tests if test.endswith(".pg")]
+    sql = [test for test in tests if test.endswith(".pg")][parse_slice(args.slice)]
     if args.collect_only:
         print(*sql, sep="\n", flush=True)
     elif sql:
         passed.append(run_pgtap(tree, sql, flags))
     spark = [test for test in tests if is_spark(test)]
-    python = [test for test in tests if test not in sql + spark]
+    python = [test for test in tests if not (test.endswith(".pg") or is_spark(test))]
     # Each process of the Spark tests has a JVM.
     for name, own, processes in (("python", python, args.n), ("spark", spark, min(args.n, 2))):
         if own:

@@ -1,5 +1,7 @@
 """A pytest plugin: `--sample` runs a seeded sample of each large parameter matrix.
 
+`--slice=2of3` runs every third case from the second on, so that three runs share a long suite.
+
 PYTEST_DONT_REWRITE: conftest.py imports this module before pytest loads it as a plugin.
 """
 
@@ -29,8 +31,17 @@ def sampled(cases: Sequence[T], count: int, name: str) -> Sequence[T]:
     return cases if IS_PROOF else seeded(name).sample(cases, min(count, len(cases)))
 
 
+def parse_slice(text: str) -> slice:
+    """For a text such as `2of3`."""
+    number, count = map(int, text.split("of"))
+    if not 1 <= number <= count:
+        raise ValueError(text)
+    return slice(number - 1, None, count)
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--sample", action="store_true", help="sample matrices using PGBATON_SEED")
+    parser.addoption("--slice", default="1of1", metavar="KofN", help="run one of N equal shares")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -72,11 +83,11 @@ def choose(name: str, cases: list[pytest.Function]) -> list[pytest.Function]:
 
 @pytest.hookimpl(trylast=True)  # after -m and -k
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Function]) -> None:
-    if not config.getoption("sample"):
-        return
-    tests = defaultdict(list)
-    for item in items:
-        tests[item.nodeid.partition("[")[0]].append(item)
-    kept = {case for name, cases in tests.items() for case in choose(name, cases)}
+    kept = set(items[parse_slice(config.getoption("slice"))])
+    if config.getoption("sample"):
+        tests = defaultdict(list)
+        for item in items:
+            tests[item.nodeid.partition("[")[0]].append(item)
+        kept &= {case for name, cases in tests.items() for case in choose(name, cases)}
     config.hook.pytest_deselected(items=[item for item in items if item not in kept])
     items[:] = [item for item in items if item in kept]

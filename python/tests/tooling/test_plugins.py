@@ -48,6 +48,13 @@ def test_a_sample_covers_every_selected_value_and_keeps_lists(pytester):
     assert set("".join(sample["test_matrix"])) == set("0123-pq-xy")
 
 
+def test_slices_have_each_case_once(pytester):
+    slices = [cases(pytester, f"--slice={n}of3")["test_matrix"] for n in (1, 2, 3)]
+    assert sorted(case for each in slices for case in each) == sorted(
+        cases(pytester)["test_matrix"]
+    )
+
+
 def test_the_seed_decides_the_sample(pytester, monkeypatch):
     monkeypatch.setattr("sampling.SEED", 1)
     first = cases(pytester, "--sample")
