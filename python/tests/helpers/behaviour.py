@@ -43,6 +43,7 @@ HELPERS = (
     "python/tests/helpers/sessions.py",
     "python/tests/helpers/workers.py",
     "python/tests/queue/conftest.py",
+    "python/tests/upgrade/application.py",
     "python/tests/upgrade/previous_program.py",
     "python/tests/worker/conftest.py",
     "python/tests/worker/fast_worker.py",

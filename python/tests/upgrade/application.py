@@ -28,7 +28,7 @@ from psycopg.types.string import TextLoader
 from psycopg_pool import ConnectionPool
 
 import pgbaton
-from pgbaton import AsyncClient, Client, Worker
+from pgbaton import AsyncClient, Client, Worker, install
 
 STEPS = "make_queues enqueue work cancel bury repair let_go wait_for_jobs_of_others schedule look"
 MANY = 1000
@@ -54,6 +54,8 @@ OTHER_CALLS = [
     *(f"pgbaton.{name}" for name in ("jobs", "live_jobs", "finished_jobs", "long_blocked_keys")),
     *(f"pgbaton.{name}" for name in ("audit", "enqueue_inbox", "spark_inbox")),
 ]
+if tuple(map(int, install.version().split(".")[:2])) >= (0, 6):
+    OTHER_CALLS.append("pgbaton.spark_deadline_inbox")
 RUN_IDS = (f"run {n}" for n in itertools.count())
 await_ = asyncio.new_event_loop().run_until_complete
 
