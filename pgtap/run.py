@@ -279,12 +279,13 @@ def run_target(
     """Runs the files; `look` gets the server and the database of each before it is dropped."""
     prefix = f"pgbaton_tap_{os.getpid()}"
     template = f"{prefix}_template"
+    rank = path_list.longest_first(ROOT)
     try:
         make_template(target, template)
         with ThreadPoolExecutor(args.jobs) as pool:
             futures = [
                 pool.submit(run_file, target, path, f"{prefix}_{n}", template, args, look)
-                for n, path in enumerate(files)
+                for n, path in enumerate(sorted(files, key=lambda path: rank(display_name(path))))
             ]
             return [future.result() for future in futures]
     finally:
@@ -443,9 +444,7 @@ def collect(paths: list[Path], pattern: str) -> list[Path]:
     found: set[Path] = set()
     for path in (p.resolve() for p in paths):
         found.update(path.rglob("*.pg") if path.is_dir() else [path])
-    rank = path_list.longest_first(ROOT)
-    chosen = [p for p in found if re.search(pattern, display_name(p))]
-    return sorted(chosen, key=lambda path: (rank(display_name(path)), path))
+    return sorted(p for p in found if re.search(pattern, display_name(p)))
 
 
 def files_for(target: Target, files: list[Path], share: float) -> list[Path]:
