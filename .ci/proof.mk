@@ -1,6 +1,6 @@
 # `make proof` and its parts. Each part can run alone, and proof.sh records the state in which it passed.
 
-# $(call slices,NAME,2) is NAME-1of2 NAME-2of2: parts that share the cases of NAME, each well under an hour.
+# $(call slices,NAME,2) is NAME-1of2 NAME-2of2: parts that share the cases of NAME. Raise the count when one nears an hour.
 slices = $(foreach n,$(shell seq $(2)),$(1)-$(n)of$(2))
 PAIRS_SNAPSHOTS := $(call slices,proof-pairs-snapshots,2)
 PAIRS_WAITS := $(call slices,proof-pairs-waits,2)
