@@ -19,7 +19,8 @@ begin
     end if;
     if v_event_floor is null and (cardinality(job_types) > 128 or pg_column_size(types_by_queue) > 8192) is not true
     then
-        -- Fast path: one statement that builds no arrays of empty lanes. It searches the filter for each lane.
+        -- Fast path: one statement that builds no arrays of empty lanes. It searches job_types for each lane, but
+        -- types_by_queue only for those with work, so it suits longer filters than _is_long_filter allows.
         for v_row in
             select l.id, l.queue_id, l.priority, l.job_type, l.tags, l.start from (
                 select n.id, n.queue_id, n.priority, n.job_type, n.tags, coalesce(case

@@ -72,7 +72,9 @@ begin
     perform set_config('pgbaton.due_place', coalesce(v_next_place::text, ''), false);
     return query
     with others as materialized (
-        select u.queue_id, case when u.lane_id < 0 then u.state end as state, u.lane_id, min(u.due_minute) as due_minute
+        select
+            u.queue_id, case when pgbaton._is_tenant_lane(u.lane_id) then u.state end as state, u.lane_id,
+            min(u.due_minute) as due_minute
         from unnest(v_queue_ids, v_states, v_lane_ids, v_minutes) as u (queue_id, state, lane_id, due_minute)
         group by 1, 2, 3
     ), shares as materialized (
@@ -96,6 +98,6 @@ begin
         limit o.spans
         for update skip locked
     ) as n
-    where o.lane_id < 0;
+    where pgbaton._is_tenant_lane(o.lane_id);
 end;
 $$;

@@ -9,7 +9,7 @@ declare
 begin
     select s.run_at into v_due from only pgbaton.span as s
     where not s.ready and s.state in ('pending', 'retry', 'unknown_retry') and s.queue_id = any (queue_ids)
-        and s.run_at between at - interval '0.2 seconds' and at + interval '0.05 seconds'
+        and s.run_at between at - pgbaton._recheck_time() and at + interval '0.05 seconds'
     order by s.run_at
     limit 1;
     return case when found then greatest(v_due - at, '0') else '0.05 seconds' end;
