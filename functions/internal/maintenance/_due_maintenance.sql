@@ -11,7 +11,7 @@ as $$
     select
         w.due_from, w.leases_from, w.horizon, w.is_horizon_old, w.release_horizon, w.released_from,
         w.swept_at not between
-            pgbaton._micros(at - interval '10 seconds') and pgbaton._micros(at + interval '10 seconds'),
+            pgbaton._micros(at - pgbaton._sweep_interval()) and pgbaton._micros(at + pgbaton._sweep_interval()),
         exists (select from pgbaton.baton_release as r where r.id >= w.released_from offset 0),
         exists (
             select from only pgbaton.span as s

@@ -1,0 +1,92 @@
+"""A job that a long transaction commits does not wait for an idle worker's poll."""
+
+import pytest
+from sessions import Clock
+
+WAIT = "select wait from pgbaton.wait_for_jobs(%s, array[%s], max_wait => '10 minutes')"
+POLL, SWEEP = 600, 10.001
+
+
+@pytest.fixture
+def clock(db):
+    with Clock(db.conn) as clock:
+        yield clock
+
+
+@pytest.fixture(params=["standard", "fifo", "tenants"])
+def producer(request, db, open_session, clock):
+    """A session beside the idle workers of the queues q and other."""
+    policy = "standard" if request.param == "standard" else "fifo"
+    db.rows("select pgbaton.create_queue('q', %s, lease => '1 hour')", policy)
+    db.rows("select pgbaton.create_queue('other', lease => '1 hour')")
+    if request.param == "tenants":
+        db.rows("select pgbaton.set_tenant_mode('q')")
+    db.enqueue("q", "k")
+    db.complete(db.claim("q"))
+    for queue in ("q", "other") * 2:
+        sleep(db, queue)
+    return open_session()
+
+
+def sleep(db, queue="q"):
+    """How long the worker of this queue may sleep, once its registration is settled."""
+    return [db.one(WAIT, queue, queue) for _ in range(2)][-1].total_seconds()
+
+
+def pass_time(db, clock, seconds):
+    """The other queue's worker keeps the watermarks and the sweeps going."""
+    for _ in range(seconds):
+        clock.advance("1.001 seconds")
+        db.one(WAIT, "other", "other")
+
+
+def seconds_until_claimable(db, clock):
+    waited = 0
+    while (wait := sleep(db)) > 0 and waited < POLL:
+        clock.advance(f"{wait} seconds")
+        waited += wait
+    return waited
+
+
+def enqueue_later(session, delay):
+    return session.one(
+        "select pgbaton.enqueue_job('q', singleton_key => 'k', delay => %s::interval)", delay
+    )
+
+
+@pytest.mark.parametrize("open_for", [3, 8, 14, 27, 95])
+def test_a_job_that_became_due_meanwhile_starts_by_the_next_sweep(db, clock, producer, open_for):
+    producer.begin()
+    job = enqueue_later(producer, "1 second")
+    pass_time(db, clock, open_for)
+    producer.commit()
+    assert seconds_until_claimable(db, clock) <= SWEEP
+    assert list(db.claim("q")) == [job]
+
+
+def test_a_job_that_is_due_after_the_sleep_that_its_producer_saw(db, clock, producer):
+    clock.advance("590 seconds")
+    producer.begin()
+    enqueue_later(producer, "40 seconds")  # the worker checks before that, so it is not notified
+    clock.advance("10 seconds")
+    wait = sleep(db)
+    producer.commit()
+    clock.advance(f"{wait} seconds")
+    assert wait + seconds_until_claimable(db, clock) == pytest.approx(30)
+
+
+def test_the_worker_sleeps_in_full_again_afterwards(db, clock, producer):
+    producer.begin()
+    enqueue_later(producer, "1 second")
+    pass_time(db, clock, 8)
+    producer.commit()
+    seconds_until_claimable(db, clock)
+    db.complete(db.claim("q"))
+    pass_time(db, clock, 21)
+    assert sleep(db) == POLL
+
+
+def test_short_transactions_shorten_no_sleep(db, clock, producer):
+    enqueue_later(producer, "1 hour")
+    pass_time(db, clock, 8)
+    assert sleep(db) == POLL
