@@ -8,7 +8,8 @@ declare
     v_now constant timestamptz := pgbaton._now();
 begin
     update pgbaton.sleeper as s
-    set queue_ids = '{}', asleep_until = v_now, expected_by = least(s.expected_by, v_now + pgbaton._offer_time())
+    set queue_ids = '{}', asleep_until = v_now,
+        expected_by = least(s.expected_by, coalesce(s.announced_at, v_now) + pgbaton._offer_time())
     where s.id = any (array(
         select o.id from pgbaton.sleeper as o where o.id = any (sleeper_ids) for update skip locked
     ));

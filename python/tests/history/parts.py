@@ -231,6 +231,8 @@ class Worker:
             return True
         if self.dice.random() < 0.1 and not (has_tenants(self.caller) or self.caller.is_over()):
             self.follow_a_busy_key()
+        if self.dice.random() < 0.1 and not (has_tenants(self.caller) or self.caller.is_over()):
+            self.take_announced_jobs()
         rows = self.claim([], None)
         if not rows:
             return False
@@ -325,6 +327,18 @@ class Worker:
             outcomes = {job: (token, kind) for job, token in tokens.items()}
             if kind == "released":
                 released |= tokens
+
+    def take_announced_jobs(self):
+        """Enqueues two jobs on each of two keys, and runs them by the calls of an idle worker."""
+        self.busy_keys += 1
+        keys = [f"{self.name}/{self.busy_keys}/{n}" for n in range(2)]
+        jobs = [(f"{key}/{n}", key) for n in range(2) for key in keys]
+        enqueue_batch(self.caller, "block", jobs, [], self.name)
+        args = {"queues": ["block"], "size": 10, "ahead": 0, "job_types": [self.name], "tags": []}
+        while rows := self.caller.claim_announced(3.0, args):
+            for job, *_, token, _ in rows:
+                if not self.caller.complete_announced(job, token, self.dice.choice([None, "1"])):
+                    self.caller.report_and_claim({job: (token, "id")}, 3.0, args | {"size": 0})
 
     def work_key_batches(self):
         """Reports each batch in parts, and ends some early. False if it got none."""

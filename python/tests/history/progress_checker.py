@@ -24,7 +24,8 @@ LONGEST_OFFER = 250
 
 PASSED, LOST_LIMIT = "passed by its worker", "passed under a shared limit"
 IDLE, EARLY, NEEDLESS_YIELD = "left beside a free slot", "listed early", "kept for nobody"
-FOR_READERS = ("registered", "ended")
+OUTRANKED = "passed by a less urgent job"
+FOR_READERS = ("registered", "announced", "ended")
 """Events that no rule needs."""
 
 
@@ -189,6 +190,7 @@ class Checker:
         for job in self._first_jobs():
             if job not in taken and not self._is_paused(job.lane):
                 self._count_passes(job, claimer, taken)
+                self._check_priority(job, claimer, taken)
         for job in taken:
             self._unblocked[job.lane].remove(job)
             self._claimed.append(job)
@@ -230,6 +232,15 @@ class Checker:
             self._report(
                 rule, job.lane, f"{count} claims had passed job {job.id}; {most} may", count
             )
+
+    def _check_priority(self, job: Job, claimer: Worker, taken: list[Job]) -> None:
+        """For the jobs that nothing can hold, once their notification has had time to arrive."""
+        subscription = self._subscription(claimer, job)
+        is_free = not (job.is_delayed or job.parent or self._limits(job.lane))
+        if not (subscription and not subscription.max_wait and is_free and job.free_at < self.now):
+            return
+        if not job.was_returned and any(one.lane.priority < job.lane.priority for one in taken):
+            self._report(OUTRANKED, job.lane, f"{claimer.name} left job {job.id}")
 
     def _check_lists(self, claimer: Worker, taken: list[Job]) -> None:
         for job in taken:

@@ -79,6 +79,7 @@ class Worker:
     mishap: str | None = None
     """During `period` it is `absent`, `full` or `dead`."""
     period: tuple[int, int] = (0, 0)
+    takes_announcements: bool = True
 
 
 @dataclass(frozen=True)
@@ -208,6 +209,7 @@ def draw_worker(rng: random.Random, index: int, share: dict[str, set[str]]) -> W
         lag=rng.choice((0, TICK)),
         mishap=rng.choice((None, None, None, "absent", "full", "dead")) if index else None,
         period=draw_period(rng),
+        takes_announcements=index != 2,  # as a worker of an earlier release
     )
 
 

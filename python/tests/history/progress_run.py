@@ -6,6 +6,7 @@ workers follow docs/protocol.md as `Worker` does, each on its own connection.
 
 from __future__ import annotations
 
+import math
 import random
 from collections import Counter
 from contextlib import ExitStack
@@ -218,10 +219,21 @@ class SimulatedWorker:
         self._is_registered = False
         self._acts_at = 0.0
         self._cools_until = 0
+        self._filter_id = 1 if plan.takes_announcements and not plan.claim_ahead else None
+        self._lanes: set[int] = set()
+        self._lanes_at = math.inf
+        self._has_unnamed_job = False
+        self._announced_jobs: set[int] = set()
         self.channel = self._wait_for_jobs().channel
         self._unregister()
 
     def notify(self, payload: str) -> None:
+        delay, _, lane = payload.partition(":")
+        if lane:
+            self._lanes.add(int(lane))
+            self._lanes_at = min(self._lanes_at, self.run.now + int(delay) + self.plan.lag)
+            return
+        self._has_unnamed_job = True
         self._is_woken = self._is_woken or not payload
         self._acts_at = min(self._acts_at, self.run.now + int(payload or 0) + self.plan.lag)
 
@@ -235,8 +247,12 @@ class SimulatedWorker:
         stale = [
             job for job in self._held if job.ends_at is None and now >= job.claimed_at + AHEAD_HOLD
         ]
+        ended = [job for job in ended if not self._complete_announced(job)]
         if ended or stale:
             self._exchange(ended, stale)
+        elif self._free > 0 and now >= self._lanes_at:
+            if not self._claim_announced():
+                self._exchange([], [])
         elif self._free > 0 and now >= self._acts_at:
             if self._is_registered and not self._is_woken:
                 self._sleep()
@@ -246,6 +262,46 @@ class SimulatedWorker:
     @property
     def _free(self) -> int:
         return self.plan.capacity - len(self._held)
+
+    @property
+    def _stands(self) -> bool:
+        return self._is_registered and not self._is_woken and self.run.now < self._acts_at
+
+    def _forget_notifications(self) -> None:
+        self._lanes, self._lanes_at, self._has_unnamed_job = set(), math.inf, False
+
+    def _claim_announced(self) -> bool:
+        """False if report_and_claim must follow."""
+        run, lanes = self.run, sorted(self._lanes)
+        if not self._stands or self._has_unnamed_job or self._free < 2:
+            return False
+        self._forget_notifications()
+        *claimed, last = self.conn.execute(
+            "select * from pgbaton.claim_announced(%s, 1, %s::integer[], %s::integer)",
+            [self.plan.name, lanes, self._free],
+        ).fetchall()
+        if claimed:
+            self._hold(claimed)
+            self._announced_jobs.update(row.id for row in claimed)
+            run.note("claimed", worker=self.plan.name, jobs=[row.id for row in claimed])
+            run.note("announced", worker=self.plan.name)
+        self._acts_at = min(self._acts_at, run.now + milliseconds(last.wait))
+        return bool(last.wait)
+
+    def _complete_announced(self, job: Held) -> bool:
+        row = job.row
+        if not (self._stands and row.id in self._announced_jobs) or row.payload.get("fails"):
+            return False
+        query = "select * from pgbaton.complete_announced(%s, %s)"
+        if is_stored := self.conn.execute(query, [row.id, row.lease_token]).fetchone().is_stored:
+            self._held.remove(job)
+            self.run.note("completed", job=row.id)
+        return is_stored
+
+    def _hold(self, claimed: list[tuple]) -> None:
+        self.run.unclaimed.subtract(row.payload.get("flood") for row in claimed)
+        self._held += [Held(row, self.run.now) for row in claimed]
+        self._start_jobs()
 
     def _meet_mishap(self) -> None:
         """A worker leaves or dies at the first moment of its period at which it has no job."""
@@ -279,14 +335,16 @@ class SimulatedWorker:
         ahead = 0 if run.now < self._cools_until else plan.claim_ahead + min(0, self._free)
         outcomes, completed = self._outcomes(ended, stale)
         check_at = self._acts_at
-        is_asleep = self._is_registered and not self._is_woken and run.now < check_at
+        is_asleep = self._stands and run.now < self._lanes_at
+        if not is_asleep:
+            self._forget_notifications()
         rows = self.conn.execute(
             """
             select kind, verdict, wait, id, lease_token, attempt, payload, headers
             from pgbaton.report_and_claim(
                 %s, %s, %s, batch_size => %s::integer, claim_ahead => %s::integer,
                 completed_ids => %s::bigint[], completed_tokens => %s::bigint[],
-                max_wait => %s::interval, is_asleep => %s
+                max_wait => %s::interval, is_asleep => %s, filter_id => %s::bigint
             )
             """,
             [
@@ -295,14 +353,13 @@ class SimulatedWorker:
                 [row.lease_token for row in completed] or None,
                 "30 seconds" if plan.listens and run.rng.random() < 0.7 else None,
                 is_asleep,
+                self._filter_id,
             ],
         ).fetchall()
         refused = [row for row in rows if row.verdict not in (None, "ok")]
         assert not refused, f"{plan.name} at {run.now}: {refused}"
         claimed = [row for row in rows if row.kind == "claimed"]
-        run.unclaimed.subtract(row.payload.get("flood") for row in claimed)
-        self._held += [Held(row, run.now) for row in claimed]
-        self._start_jobs()
+        self._hold(claimed)
         self._is_registered, self._is_woken, self._acts_at = False, False, run.now
         for last in (row for row in rows if row.kind == "next"):
             run.note("claimed", worker=plan.name, jobs=[row.id for row in claimed])
@@ -335,6 +392,7 @@ class SimulatedWorker:
         return outcomes, completed
 
     def _sleep(self) -> None:
+        self._forget_notifications()
         self._sleep_for(milliseconds(self._wait_for_jobs().wait))
 
     def _sleep_for(self, wait: int) -> None:
@@ -343,8 +401,11 @@ class SimulatedWorker:
         self.run.note("registered", worker=self.plan.name, wait=wait)
 
     def _wait_for_jobs(self):
-        query = "select * from pgbaton.wait_for_subscriptions(%s, %s, take_turns => true)"
-        return self.conn.execute(query, [self.plan.name, self._subscriptions]).fetchone()
+        return self.conn.execute(
+            "select * from pgbaton.wait_for_subscriptions("
+            "%s, %s, take_turns => true, filter_id => %s::bigint)",
+            [self.plan.name, self._subscriptions, self._filter_id],
+        ).fetchone()
 
     def _unregister(self) -> None:
         self.conn.execute("select pgbaton.unregister_worker(%s)", [self.plan.name])

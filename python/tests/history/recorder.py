@@ -100,6 +100,38 @@ class Caller:
         self.recorder.answered(claims, claimed)
         return claimed
 
+    def claim_announced(self, lease, args):
+        """Registers, and claims from the lanes of its job types as if they had been announced."""
+        self._connected()
+        worker, types = self.recorder.process, args["job_types"]
+        pairs = [{"queue": queue, "job_type": one} for queue in args["queues"] for one in types]
+        self._made(
+            [],
+            "select pgbaton.wait_for_subscriptions(%s, %s, take_turns => true, filter_id => 1)",
+            [worker, json.dumps(pairs)],
+        )
+        number = self.recorder.made("claim_job_batch", args, self.tx)
+        rows = self._made(
+            [number],
+            "select id, queue, singleton_key, attempt, lease_token,"
+            " extract(epoch from lease_until)::float8"
+            " from pgbaton.claim_announced(%s, 1, array(select generate_series(1, 100)), %s,"
+            " make_interval(secs => %s)) where kind = 'claimed'",
+            [worker, args["size"], lease],
+        )
+        self.recorder.answered(number, rows)
+        return rows
+
+    def complete_announced(self, job, token, result):
+        """Whether it was stored. A refusal gives no verdict."""
+        self._connected()
+        args = {"jobs": [job], "token": token, "outcome": "announced"}
+        number = self.recorder.made("complete_jobs", args, self.tx)
+        query = "select is_stored from pgbaton.complete_announced(%s, %s, %s)"
+        [[is_stored]] = self._made([number], query, [job, token, result])
+        self.recorder.answered(number, [[job, "ok"]] if is_stored else [])
+        return is_stored
+
     def claim_key_batches(self, worker, lease, per_key, args):
         """Recorded as a claim whose rows end with the ids of the jobs reserved behind them."""
         self._connected()

@@ -6,7 +6,7 @@ from dataclasses import replace
 from itertools import count
 
 import pytest
-from progress_checker import EARLY, IDLE, LOST_LIMIT, NEEDLESS_YIELD, PASSED, faults_of
+from progress_checker import EARLY, IDLE, LOST_LIMIT, NEEDLESS_YIELD, OUTRANKED, PASSED, faults_of
 from progress_plan import TICK, Limit, Plan, Queue, Subscription, Worker
 
 BOTH = Worker("first", (Subscription("work"), Subscription("chores")), capacity=1)
@@ -72,7 +72,7 @@ def test_younger_jobs_may_pass_a_job_only_so_often(passes, broken):
     assert story.broken() == broken
 
 
-@pytest.mark.parametrize(("priority", "broken"), [(50, [PASSED]), (200, [])])
+@pytest.mark.parametrize(("priority", "broken"), [(50, [OUTRANKED, PASSED]), (200, [])])
 def test_only_a_flood_of_higher_priority_may_go_first(priority, broken):
     story = Story(PLAIN, BOTH)
     story.enqueue()

@@ -6,8 +6,10 @@ import json
 from collections import Counter
 from dataclasses import asdict, replace
 
+import psycopg
 import pytest
-from progress_checker import faults_of
+from faults import Fault
+from progress_checker import IDLE, OUTRANKED, faults_of
 from progress_plan import (
     DEEP,
     FLOODED,
@@ -124,6 +126,59 @@ def test_no_job_starves_in_a_known_combination(name, dsn, tmp_path):
 def test_no_job_starves_in_a_drawn_plan(draw, dsn, tmp_path):
     rng = seeded(f"progress {draw}")
     assert check(draw_plan(rng), rng, dsn, tmp_path)["completed"]
+
+
+QUEUES = Queue("work"), Queue("keys", "fifo")
+SLOW = Worker("slow", (Subscription("work"), Subscription("keys")), 5, lag=3 * TICK)
+QUICK = replace(SLOW, name="quick", lag=0)
+DYING = replace(SLOW, mishap="dead", period=(900, 9000))
+RARE = Source("single", "work", SINGLE, every=1400)
+MIXED = (
+    replace(RARE, priority=50, every=300),
+    replace(RARE, queue="keys", priority=200, every=300),
+    replace(RARE, every=460),
+)
+EVERYDAY = {
+    "three priorities": Plan(QUEUES, MIXED, (SLOW, QUICK), length=4000),
+    "three priorities and a death": Plan(QUEUES, MIXED, (DYING, QUICK), length=4000),
+    "rare jobs and a death": Plan(QUEUES, (RARE,), (DYING, QUICK), length=6000),
+}
+ANNOUNCED_FAULTS = [
+    Fault(
+        "an announced job is left without a word",
+        "_pick_announced",
+        (("where n.id = any (lane_ids) and", "where false and"),),
+        "rare jobs and a death",
+        rule=IDLE,
+    ),
+    Fault(
+        "standbys are not told of an announced job",
+        "_notify_sleepers",
+        (("continue when v_sleeper.id = v_first.id;", "continue;"),),
+        "rare jobs and a death",
+        rule=IDLE,
+    ),
+    Fault(
+        "a claim reads only one of the announced lanes",
+        "_pick_announced",
+        (("sleeper.tags ) offset 0", "sleeper.tags ) order by n.priority limit 1"),),
+        "three priorities",
+        rule=OUTRANKED,
+    ),
+]
+
+
+@pytest.mark.parametrize("name", EVERYDAY)
+def test_announced_jobs_wait_for_nothing(name, dsn, tmp_path):
+    assert check(EVERYDAY[name], seeded(name), dsn, tmp_path)["announced"] > 1
+
+
+@pytest.mark.parametrize("fault", ANNOUNCED_FAULTS, ids=lambda fault: fault.name)
+def test_a_planted_fault_of_announcements_is_caught(fault, dsn):
+    plan = EVERYDAY[fault.net]
+    with psycopg.connect(dsn, autocommit=True) as conn, fault.planted_in(conn):
+        history = play(plan, dsn, seeded(fault.net))
+    assert fault.rule in {found.rule for found in faults_of(plan, history)}
 
 
 def test_a_seed_decides_the_history(make_database, template):

@@ -72,6 +72,16 @@ IDLE_CYCLE = [
     "perform pgbaton.report_and_claim('[]', 'w', completed_ids => v_ids,"
     " completed_tokens => array[v_token], max_wait => '30 s', is_asleep => true)",
 ]
+ANNOUNCED_CYCLE = [
+    "if n % 50 = 1 then perform pgbaton.wait_for_subscriptions('w', take_turns => true,"
+    " filter_id => 1); update pgbaton.sleeper set asleep_until = pgbaton._now() + '1 day'"
+    " where id = currval('pgbaton.sleeper_id_seq'); end if; |",
+    "perform pgbaton.enqueue_job('q', singleton_key => 'k' || n)",
+    "select array_agg(id), max(lease_token) into v_ids, v_token"
+    " from pgbaton.claim_announced('w', 1, '{1}') where kind = 'claimed';"
+    " assert cardinality(v_ids) = 1",
+    "assert (pgbaton.complete_announced(v_ids[1], v_token)).is_stored",
+]
 
 # Name: what is done once, the calls of a cycle, how many jobs a cycle stands for.
 WAYS: dict[str, tuple[str, list[str], int]] = {
@@ -171,6 +181,8 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         1,
     ),
     "an idle worker": (f"{STANDARD}; {SHORT_LEASE}", IDLE_CYCLE, 1),
+    "announced jobs": (f"{STANDARD}; {SHORT_LEASE}", ANNOUNCED_CYCLE, 1),
+    "announced jobs with keys": (f"{FIFO}; {SHORT_LEASE}", ANNOUNCED_CYCLE, 1),
     "an idle worker of a tenant with limits": (
         f"{FIFO}; {SHORT_LEASE};"
         " perform pgbaton.set_tenant_mode('q'), pgbaton.set_tenant_limits('q', null, 4)",
@@ -496,6 +508,7 @@ NOT_COUNTED = {
 SHORT = (
     "a tenant with limits",
     "an idle worker of a tenant with limits",
+    "announced jobs",
     "a tenant of many types, one of them without a worker",
     "claims of one from bulk spans",
     "one by one, under REPEATABLE READ",

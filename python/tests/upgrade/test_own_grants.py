@@ -60,6 +60,8 @@ def test_roles_keep_their_abilities(route, dsn):
             return {name for (name,) in conn.execute(FUNCTIONS, [role])}
 
         assert functions("own_worker") - set(WORKER.split()) == {
+            "claim_announced",
+            "complete_announced",
             "report_and_claim",
             "take_expired_retries",
             "take_lease_failures",

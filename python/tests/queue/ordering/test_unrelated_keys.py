@@ -202,6 +202,13 @@ WORKING: dict[str, Callable[[Stranger], None]] = {
         "jsonb_build_array(jsonb_build_object('job_id', %(job)s, 'lease_token', %(token)s"
         ")), %(worker)s, key_batch_size => 3)"
     ),
+    "claim_announced": simply(
+        "select from pgbaton.wait_for_subscriptions(%(worker)s,"
+        " take_turns => true, filter_id => 1),"
+        " pgbaton.claim_announced(%(worker)s, 1 + 0 * length(channel),"
+        " array(select id from pgbaton.lane))"
+    ),
+    "complete_announced": simply("select pgbaton.complete_announced(%(job)s, %(token)s)"),
     "wait_for_subscriptions": simply("select from pgbaton.wait_for_subscriptions(%(worker)s)"),
     "wait_for_jobs": simply("select from pgbaton.wait_for_jobs(%(worker)s, '{q}')"),
     "worker_heartbeat": simply("select pgbaton.worker_heartbeat(%(worker)s)"),
