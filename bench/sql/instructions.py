@@ -17,11 +17,13 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from bench.sql import idle_job
 from pgbaton.embedded import default_bindir
 
 ROOT = Path(__file__).resolve().parents[2]
 WARM_UP, CALLS = 7, 10
 DUMP = "select pg_sleep(0)"  # callgrind writes its counters at each call of this function
+ANNOUNCED = ", announced"
 NOON = "timestamptz '2030-01-01 12:00Z'"
 
 
@@ -43,6 +45,7 @@ def busy_queue(queue: str) -> list[str]:
 SET_UP = [
     set_clock(NOON),
     "create sequence clock",
+    "create sequence turn; select nextval('turn')",
     "select pgbaton.create_queue('plain'), pgbaton.create_queue('retry')",
     "select pgbaton.create_fifo_queue('fifo')",
     *busy_queue("busy"),
@@ -163,6 +166,15 @@ def add_row_with_handler(milliseconds: int) -> None:
     )
 
 
+def add_row_of_idle_worker(policy: str, is_announced: bool) -> None:
+    """The enqueue, claim and report of one job, with a clock that each job advances."""
+    name = "an idle worker's job" + ", keyed" * (policy == "fifo") + ANNOUNCED * is_announced
+    set_up, calls = idle_job.statements(f"idle{len(WORKLOADS)}_", policy, is_announced)
+    clock = f"{NOON} + interval '1 hour' + pg_sequence_last_value('public.turn') * interval '25 ms'"
+    WORKLOADS[name] = "\n".join(calls)
+    AROUND[name] = ([set_clock(clock), *set_up], ["delete from pgbaton.sleeper"])
+
+
 def add_row_with_limit() -> None:
     """Add it last: once any queue has had a limit, the other calls check for limits too."""
     name = "report_and_claim, with a limit"
@@ -183,6 +195,10 @@ add_rows_with_grants("beside 100 grants", 100)
 add_rows_with_grants("restricted role", 0, is_restricted=True)
 add_row_with_handler(30)
 add_row_with_handler(110)
+add_row_of_idle_worker("standard", is_announced=False)
+add_row_of_idle_worker("fifo", is_announced=False)
+add_row_of_idle_worker("standard", is_announced=True)
+add_row_of_idle_worker("fifo", is_announced=True)
 add_row_with_limit()
 
 
@@ -233,7 +249,14 @@ def main() -> None:
     args = parser.parse_args()
     names = [name for name in WORKLOADS if re.search(args.calls, name)]
     ours = count(ROOT, names)
-    theirs = count(args.against, names) if args.against else ours
+    theirs = ours
+    if args.against:
+        # A checkout without announced jobs makes the general calls for them.
+        knows = (args.against / "functions" / "worker" / "claim_announced.sql").exists()
+        their_names = [name if knows else name.removesuffix(ANNOUNCED) for name in names]
+        distinct = list(dict.fromkeys(their_names))
+        counts = dict(zip(distinct, count(args.against, distinct), strict=True))
+        theirs = [counts[name] for name in their_names]
     print("| Call | Instructions | Change |\n|---|--:|--:|")
     for name, now, before in zip(names, ours, theirs, strict=True):
         print(f"| {name} | {now:,.0f} | {now / before - 1:+.1%} |")
