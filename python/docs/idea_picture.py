@@ -10,17 +10,17 @@ from drawing import picture, text
 ROOT = Path(__file__).resolve().parents[2]
 PICTURE = ROOT / "docs" / "images" / "idea.svg"
 COLORS = {
-    "active": "#b2dfdb",
+    "running": "#b2dfdb",
     "waiting": "#eceff1",
     "failed": "#ffcdd2",
     "pending": "#fff8e1",
 }
 # Each key with its jobs from the front on, and what becomes of the one in front.
 LINES = [
-    ("order-1", ["paid", "packed", "shipped"], "active", "a worker runs it"),
+    ("order-1", ["paid", "packed", "shipped"], "running", "a worker runs it"),
     ("order-2", ["paid", "refunded"], "failed", "blocked until you retry or skip it"),
     ("order-3", ["paid", "packed"], "pending", "the next free worker takes it"),
-    ("order-4", ["shipped"], "active", "another worker runs it"),
+    ("order-4", ["shipped"], "running", "another worker runs it"),
 ]
 
 

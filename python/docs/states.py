@@ -115,11 +115,42 @@ INTRO = """\
 
 `get_job` shows a job's state, and `why_not_running` explains what it is waiting for.
 
+## Names
+
+The guides, the dashboard and the commands use the [names](concepts.md#states) in the first column.
+Programs get those in the other columns.
+
+| Name | `state` in SQL, Python, JSON and Spark | Count in `live_stats` | Label `state` of metrics |
+|---|---|---|---|
+| waiting | `waiting` | `waiting` | `waiting` |
+| pending (ready) | `pending` | `pending` | `pending` |
+| pending (scheduled) | `pending` | `scheduled` | `scheduled` |
+| running | `active` | `processing` | `processing` |
+| running, cancelling | `cancelling` | `processing` | `processing` |
+| retrying | `retry` | `retrying` | `retrying` |
+| retrying, lease lost | `unknown_retry` | `recovered` | `recovered` |
+| failed | `failed` | `dlq` | `failed` |
+| failed, given up | `failed` with a resolution | | `failed` |
+| completed | `completed` | | `completed` |
+| cancelled, never ran | `unscheduled` | | `unscheduled` |
+| cancelled, stopped | `stopped` | | `stopped` |
+| cancelled, unconfirmed | `unknown_stopped` | | `unknown_stopped` |
+| expired | `unscheduled` or `stopped`, with the resolution `expired` | | Those two |
+
+A job's `resolution` says how it was removed: `skipped`, `deleted`, `requeued`, `purged`, `replaced`
+or `expired`. The dashboard and the commands add it to the name, as in "failed, skipped". A dead
+letter that its retention has removed also has the resolution `expired`, and shows as "failed, past
+retention".
+
+Filters, such as `--state`, take the values of the second column. They also take `expired`, and
+`given_up` for a dead letter that was removed in any of these ways. The rest of this page uses the
+names in SQL.
+
+## States
+
 ![How the states follow each other](images/states.svg)
 
 The diagram omits late outcomes and cancellation between attempts.
-
-## States
 
 The last column applies to FIFO queues. With `on_exhausted => 'continue'`, a failed job frees its
 key. [Key batches](batches.md#key-batches) add transitions for reserved jobs, and a job that was

@@ -76,9 +76,9 @@ def types(
     elif rows:
         figures = {"backlog": "backlog", **FIGURES, "enqueued": "last_enqueued_at"}
         if any(row.scheduled for row in rows):
-            figures = {"later": "scheduled", **figures}
+            figures = {"scheduled": "scheduled", **figures}
         _print(rows, {"queue": "queue", "type": "job_type"}, figures, period, earlier_by)
-        later = "later: jobs that are not yet due; " if "later" in figures else ""
+        later = "scheduled: jobs that are not yet due; " if "scheduled" in figures else ""
         say(f"{later}enqueued: time since the last enqueue")
         _say_listing(["--queue", rows[0].queue, "--type", rows[0].job_type])
     else:

@@ -32,9 +32,10 @@ def _options(
     state: Annotated[
         list[str] | None,
         typer.Option(
-            help="In this state: waiting, pending, active, retry, unknown_retry, cancelling, failed"
-            " (a dead letter), completed, stopped, unscheduled, unknown_stopped, expired or"
-            " given_up; repeat the option for any of several."
+            help="In this state, by its name in SQL: waiting, pending, active or cancelling"
+            " (running), retry or unknown_retry (retrying), failed (a dead letter), given_up,"
+            " completed, stopped, unscheduled or unknown_stopped (cancelled), or expired; repeat"
+            " the option for any of several."
         ),
     ] = None,
     job_type: Annotated[

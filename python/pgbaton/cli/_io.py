@@ -23,6 +23,7 @@ from pgbaton._connection.dsn import resolve
 from pgbaton._serde.json_text import JsonText, pretty, read, write
 from pgbaton._util.text import plain, printable, printable_json, printable_lines
 from pgbaton.cli._errors import FAILED, USAGE, fail, notes, say
+from pgbaton.cli._states import state_name
 from pgbaton.cli._table import print_table
 from pgbaton.cli._text import Count, shown
 from pgbaton.client import Client
@@ -94,6 +95,7 @@ def out(fits_columns: bool = False) -> Console:
 NAMES = ("queue", "name", "singleton_key", "job_type")
 WHOLE = ("reason", "cause")
 """Text that is not shortened, since no other command shows it, or one takes it as an option."""
+STATES = ("state", "current_state", "holder_state")
 
 
 def print_json(value: Any) -> None:
@@ -117,9 +119,17 @@ def print_rows(
     elif not rows:
         say(nothing)
     else:
-        cells = {name: [cell_text(name, getattr(row, name)) for row in rows] for name in columns}
+        cells = {name: [cell_text(name, _value(row, name)) for row in rows] for name in columns}
         numbers = {n for n in cells for row in rows if type(getattr(row, n)) in (int, float, Count)}
         print_table(out(), cells, numbers, minor)
+
+
+def _value(row: Any, field: str) -> Any:
+    """A field for people. The name of a state includes the row's resolution."""
+    value = getattr(row, field)
+    if field in STATES and value is not None:
+        return state_name(value, getattr(row, "resolution", None))
+    return value
 
 
 def say_if_full(rows: Sequence[Any], limit: int, advice: str) -> None:
@@ -166,7 +176,9 @@ def print_record(row: Any, as_json: bool, **more: Any) -> None:
 
 
 def _fields(row: Any) -> list[tuple[str, Any]]:
-    return [(name, getattr(row, name)) for name in row.__dataclass_fields__]
+    names = row.__dataclass_fields__
+    in_state = ["resolution"] if "state" in names else []
+    return [(name, _value(row, name)) for name in names if name not in in_state]
 
 
 def print_answer(answer: dict[str, Any], text: object, as_json: bool) -> None:

@@ -18,6 +18,7 @@ from pgbaton._util.text import printable_lines
 from pgbaton.cli._errors import say
 from pgbaton.cli._io import Dsn, client_of
 from pgbaton.cli._ready_waits import ready_waits
+from pgbaton.cli._states import state_name
 from pgbaton.cli._text import duration
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted
@@ -114,7 +115,7 @@ def _blocked(client: Client) -> str:
                 b.queue,
                 b.singleton_key,
                 str(b.job_id),
-                b.state,
+                state_name(b.state),
                 b.blocked_since,
                 b.attempts,
                 b.waiting_count,

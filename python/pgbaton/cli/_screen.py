@@ -16,6 +16,7 @@ from pgbaton.cli._hints import hint_of
 from pgbaton.cli._listing import Column, Frame, Listing
 from pgbaton.cli._ready_waits import ready_waits
 from pgbaton.cli._report import is_busy
+from pgbaton.cli._states import state_name
 from pgbaton.cli._text import duration, number, one_line, when
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted
@@ -255,7 +256,8 @@ class Screen:
     def _key_listing(self) -> Listing:
         rows = [
             [
-                *map(printable, (row.singleton_key, row.queue, str(row.job_id), row.state)),
+                *map(printable, (row.singleton_key, row.queue, str(row.job_id))),
+                printable(state_name(row.state)),
                 when(row.blocked_since),
                 f"{row.waiting_count:,}",
                 when(row.next_run_at) or "not by itself",

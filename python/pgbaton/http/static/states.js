@@ -19,6 +19,7 @@ export const STATE_NAMES = {
 export const groupName = (state) => (STATE_NAMES[state] ?? state).split(",")[0];
 export const groupTitle = (state) => groupName(state).replace(/^./, (letter) => letter.toUpperCase());
 export function stateName({ state, resolution }) {
-  if (resolution === "expired" && state !== "failed") return STATE_NAMES.expired;
+  // For a dead letter, the resolution "expired" means dead_letter_retention.
+  if (resolution === "expired") return state === "failed" ? "failed, past retention" : STATE_NAMES.expired;
   return resolution ? `${groupName(state)}, ${resolution}` : (STATE_NAMES[state] ?? state);
 }

@@ -1,0 +1,28 @@
+"""The names that people read for job states. JSON and filters use those of SQL."""
+
+from __future__ import annotations
+
+STATE_NAMES = {
+    "pending": "pending",
+    "waiting": "waiting",
+    "active": "running",
+    "cancelling": "running, cancelling",
+    "retry": "retrying",
+    "unknown_retry": "retrying, lease lost",
+    "failed": "failed",
+    "given_up": "failed, given up",
+    "completed": "completed",
+    "unscheduled": "cancelled, never ran",
+    "stopped": "cancelled, stopped",
+    "unknown_stopped": "cancelled, unconfirmed",
+    "expired": "expired",
+}
+"""As in the dashboard's states.js. The part after a comma tells the states of one name apart."""
+
+
+def state_name(state: str, resolution: str | None = None) -> str:
+    """A state that only a newer database knows keeps its own name."""
+    name = STATE_NAMES.get(state, str(state))
+    if resolution == "expired":  # for a dead letter, SQL means dead_letter_retention
+        return "failed, past retention" if state == "failed" else STATE_NAMES["expired"]
+    return f"{name.partition(',')[0]}, {resolution}" if resolution else name

@@ -1,0 +1,63 @@
+"""People read one set of names for job states, and programs keep those of SQL."""
+
+import re
+
+import pytest
+
+from pgbaton import _assemble
+from pgbaton.cli._states import STATE_NAMES, state_name
+from pgbaton.models import JobState
+
+ROOT = _assemble.source_root()
+
+
+def test_the_commands_the_dashboard_and_the_manual_agree():
+    script = (ROOT / "python/pgbaton/http/static/states.js").read_text("utf-8")
+    assert dict(re.findall(r'(?m)^  (\w+): "(.*)",$', script)) == STATE_NAMES
+    assert STATE_NAMES.keys() == {*JobState, "given_up", "expired"}
+    table = (ROOT / "docs/states.md").read_text("utf-8").split("## Names")[1].split("\n## ")[0]
+    mapped = dict(re.findall(r"(?m)^\| ([a-z, ]+?)(?: \(\w+\))? \| `(\w+)`", table))
+    assert mapped.keys() == set(STATE_NAMES.values())
+    assert [mapped[STATE_NAMES[state]] for state in JobState] == list(JobState)
+
+
+@pytest.mark.parametrize(
+    ("state", "resolution", "name"),
+    [
+        ("failed", "skipped", "failed, skipped"),
+        ("unscheduled", "replaced", "cancelled, replaced"),
+        ("stopped", "expired", "expired"),
+        ("failed", "expired", "failed, past retention"),
+        ("of_a_later_version", None, "of_a_later_version"),
+    ],
+)
+def test_a_name_includes_the_resolution(state, resolution, name):
+    assert state_name(state, resolution) == name
+
+
+def test_tables_have_the_names_and_json_those_of_sql(run, client):
+    job_id = client.enqueue_job("orders", singleton_key="a")
+    client.enqueue_job("orders", singleton_key="a")
+    client.claim_job_batch("w", ["orders"])
+    for command in (
+        ["job", "list"],
+        ["job", "show", job_id],
+        ["key", "show", "orders", "a"],
+        ["key", "busiest", "orders"],
+        ["blocked", "--busy"],
+        ["stats", "--keys"],
+    ):
+        words = run.out(*command).split()
+        assert "running" in words, command
+        assert "active" not in words, command
+        assert '"active"' in run.out(*command, "--json"), command
+
+
+def test_stats_names_its_counts_like_top(run, client):
+    client.enqueue_batch("mail", range(3))
+    client.claim_job_batch("w", ["mail"], batch_size=1)
+    head, row = (line.split() for line in run.out("stats", "mail").splitlines())
+    assert head[1:7] == ["ready", "scheduled", "waiting", "running", "retrying", "failed"]
+    assert row[1:7] == ["2", "0", "0", "1", "0", "0"]
+    [counts] = run.json("stats", "mail")
+    assert (counts["pending"], counts["processing"], counts["dlq"]) == (2, 1, 0)
