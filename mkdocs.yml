@@ -67,7 +67,6 @@ nav:
       - schedules.md
       - deduplication.md
       - expiry.md
-      - job-actions.md
       - workflows.md
       - limits.md
       - tenants.md
@@ -83,7 +82,6 @@ nav:
       - Streams: spark-streams.md
       - Airflow and pipelines: spark-orchestration.md
       - Clusters: spark-clusters.md
-      - spark-data-source.md
   - Integrations:
       - python.md
       - django.md
@@ -92,6 +90,7 @@ nav:
       - languages.md
       - protocol.md
   - Production:
+      - troubleshooting.md
       - operations.md
       - deployment.md
       - roles.md
@@ -99,11 +98,9 @@ nav:
       - upgrading.md
       - backups.md
       - scale.md
-      - monitoring.md
+      - alerting.md
       - dashboard.md
-      - diagnosis.md
       - finding-jobs.md
-      - troubleshooting.md
   - Reference:
       - reference.md
       - python-reference.md
@@ -112,7 +109,16 @@ nav:
       - states.md
       - errors.md
       - codecs.md
+      - job-actions.md
+      - job-details.md
+      - worker-details.md
+      - database-details.md
+      - monitoring.md
+      - diagnosis.md
+      - logging.md
+      - spark-details.md
       - spark-workers.md
+      - spark-data-source.md
   - Background:
       - guarantees.md
       - guarantee-details.md

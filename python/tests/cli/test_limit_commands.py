@@ -15,8 +15,8 @@ PAGE = _assemble.source_root() / "docs" / "limits.md"
 def test_documented_limit_commands_run_and_show_the_limits(client: Client, run: Command) -> None:
     client.create_queue("webhooks")
     client.create_fifo_queue("hooks")
-    [block] = re.findall(r"```sh\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)
-    for line in block.splitlines():
+    change, look = re.findall(r"```sh\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)
+    for line in (change + look).splitlines():
         said = run.out(*shlex.split(line)[1:])
     assert all(word in said for word in ("mail", "webhooks", "60", "1m", "10", "key rate burst"))
 

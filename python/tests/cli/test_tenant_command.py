@@ -34,8 +34,8 @@ def test_tenants_are_listed_in_pages_with_their_limits(run, client):
 def test_the_commands_of_the_guide(run, client):
     client.create_fifo_queue("events")
     page = (_assemble.source_root() / "docs" / "tenants.md").read_text("utf-8")
-    [block] = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
-    for line in block.splitlines():
+    change, look = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
+    for line in (change + look).splitlines():
         said = run.out(*shlex.split(line, comments=True)[1:])
     assert "600 in 1m (own)" in said
 

@@ -1,4 +1,4 @@
-"""Task handles, and the examples of docs/tasks.md, as a role that may only produce."""
+"""Task handles, and their examples in the manual, as a role that may only produce."""
 
 from __future__ import annotations
 
@@ -15,7 +15,8 @@ from psycopg.conninfo import make_conninfo
 
 from pgbaton import AsyncClient, Client, JobNotCompleted, UnknownJob, _assemble, task
 
-PAGE = (_assemble.source_root() / "docs" / "tasks.md").read_text("utf-8")
+DOCS = _assemble.source_root() / "docs"
+PAGE = (DOCS / "tasks.md").read_text("utf-8") + (DOCS / "job-details.md").read_text("utf-8")
 TOKEN = "sixteen characters, ünicode too"  # noqa: S105
 NOW = timedelta(0)
 

@@ -51,7 +51,8 @@ RUN_BY = {
     ("docs/languages.md", "js"): "pages/test_languages.py",
     ("docs/languages.md", "sh"): "pages/test_languages.py",
     ("docs/protocol.md", "sql"): "pages/test_languages.py",
-    ("docs/monitoring.md", "sh"): HERE,
+    ("docs/alerting.md", "sh"): HERE,
+    ("docs/logging.md", "python"): "worker/test_tasks_docs.py",
     ("docs/monitoring.md", "python"): HERE,
     ("docs/python.md", "python"): "pages/test_python_docs.py",
     ("docs/quickstart.md", "python"): "gateway/test_quickstart.py",
@@ -73,6 +74,7 @@ RUN_BY = {
     ("docs/sqlalchemy.md", "sh"): "apps/test_example_apps.py",
     ("docs/tasks.md", "python"): "worker/test_tasks_docs.py",
     ("docs/tasks.md", "sql"): "worker/test_tasks_docs.py",
+    ("docs/job-details.md", "sql"): "client/test_results.py",
     ("docs/tenants.md", "python"): "pages/test_guide_programs.py",
     ("docs/tenants.md", "sh"): "cli/test_tenant_command.py",
     ("docs/testing.md", "python"): "apps/test_example_apps.py",
@@ -225,8 +227,8 @@ def test_the_tokens_of_the_guide(dsn: str, conn: psycopg.Connection[Any], tmp_pa
 
 
 def test_the_commands_of_the_guide(empty_dsn: str, tmp_path: Path) -> None:
-    first, many = blocks("docs/cli.md", "sh")
-    before, blocked, after = first.partition("pgbaton blocked")
+    first, retry, many = blocks("docs/cli.md", "sh")
+    before, blocked, after = (first + retry).partition("pgbaton blocked")
     export = f"export PGBATON_DSN='{empty_dsn}'\n"
     assert bash(before.replace(f"export PGBATON_DSN={SHOP}\n", export)).split()[-1] == "1"
     with Client(empty_dsn) as client:
@@ -244,13 +246,13 @@ def test_the_commands_of_the_guide(empty_dsn: str, tmp_path: Path) -> None:
 def test_the_metrics_of_the_guide(dsn: str) -> None:
     from prometheus_client import generate_latest
 
-    [text] = blocks("docs/monitoring.md", "sh")
+    [text] = blocks("docs/alerting.md", "sh")
     serve, once = (f"{line.split('#')[0]} --dsn '{dsn}'" for line in shell_lines(text))
     port = free_port()
     with program(f"{serve} --port {port}"):
         wait_until(lambda: answers(f"http://localhost:{port}/metrics"))
     assert "pgbaton_up 1.0" in bash(once)
-    example, *_ = blocks("docs/monitoring.md", "python")  # the hooks: worker/test_tasks_docs.py
+    [example] = blocks("docs/monitoring.md", "python")
     with Client(dsn) as client:
         names: dict[str, Any] = {"client": client}
         exec(example, names)  # noqa: S102

@@ -27,7 +27,7 @@ PAGES = {
     "tasks": (DOCS / "tasks.md").read_text("utf-8")
     + (DOCS / "codecs.md").read_text("utf-8").split("## Payload codecs")[0],
     "hooks": (DOCS / "worker.md").read_text("utf-8").split("## Hooks")[1]
-    + (DOCS / "monitoring.md").read_text("utf-8").split("## Logging and tracing")[1],
+    + (DOCS / "logging.md").read_text("utf-8"),
 }
 SENTRY_2 = sentry_sdk.consts.VERSION.startswith("2.")
 Page = Callable[[str], ModuleType]
@@ -74,8 +74,7 @@ def test_the_tasks(page: Page, client: Client, dsn: str) -> None:
     refund = tasks.refund.enqueue(client, 17, tasks.Money(150, "EUR"))
     old = tasks.send_invoice_as_before.enqueue(client, 16)
     renamed = client.enqueue_job("mail", {"order_id": 1, "language": "de"}, job_type="send_bill")
-    # The second statement runs in client/test_results.py.
-    statement, _ = re.findall(r"```sql\n(.*?)```", PAGES["tasks"], re.DOTALL)
+    [statement] = re.findall(r"```sql\n(.*?)```", PAGES["tasks"], re.DOTALL)
     with psycopg.connect(dsn) as conn:
         [[by_sql]] = conn.execute(statement).fetchall()
     tasks.worker.add(tasks)
