@@ -6,7 +6,29 @@ create or replace function pgbaton._find_failing_types(
 returns table (kind text, queue text, job_type text, worker_id text, detail text, finding pgbaton.finding)
 language plpgsql stable
 as $$
+declare
+    -- Sums need no sorting, and usually rule out every queue.
+    v_queue_ids constant integer[] := array(
+        select distinct s.queue_id
+        from (
+            select
+                a.queue_id, a.job_type, max(a.ended_at) as ended_at, sum(a.jobs) as attempts,
+                sum(a.jobs) filter (where a.outcome = 'failed') as failed
+            from unnest(attempts) as a
+            where a.outcome in ('completed', 'failed') and a.ended_at > at - interval '60 minutes'
+                and (a.worker_id = any (known_workers)) is not true
+            group by 1, 2, a.ended_at > at - interval '30 minutes', a.ended_at > at - interval '15 minutes',
+                a.ended_at > at - interval '5 minutes'
+        ) as s
+        inner join unnest('{5,15,30,60}'::integer[]) as p (minutes)
+            on s.ended_at > at - make_interval(mins => p.minutes)
+        group by s.queue_id, s.job_type, p.minutes
+        having sum(s.failed) >= 0.79 * sum(s.attempts)  -- leaves room for rounding
+    );
 begin
+    if v_queue_ids = '{}' then
+        return;
+    end if;
     return query
     with failing as materialized (
         select distinct on (a.queue_id, a.job_type)
@@ -22,6 +44,7 @@ begin
         inner join unnest('{5,15,30,60}'::integer[]) as p (minutes)
             on a.ended_at > at - make_interval(mins => p.minutes)
         where a.outcome in ('completed', 'failed') and (a.worker_id = any (known_workers)) is not true
+            and a.queue_id = any (v_queue_ids)
         group by p.minutes, a.queue_id, rollup (a.job_type)
         having count(distinct a.job_id) filter (where a.outcome = 'failed') >= 10
             and sum(a.jobs) filter (where a.outcome = 'failed') >= 0.8 * sum(a.jobs)

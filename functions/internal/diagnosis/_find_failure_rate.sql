@@ -17,11 +17,14 @@ begin
             max(a.ended_at) filter (where a.is_failed) as last_at,
             (array_agg(a.job_id order by a.ended_at desc) filter (where a.is_failed))[1] as job_id
         from (
+            -- Completions are summed up first, so that only failures are sorted one by one.
             select
-                n.queue_id, n.job_id, n.jobs, n.ended_at, n.outcome = 'failed' as is_failed,
+                n.queue_id, case n.outcome when 'failed' then n.job_id end as job_id, sum(n.jobs) as jobs,
+                max(n.ended_at) as ended_at, n.outcome = 'failed' as is_failed,
                 n.ended_at > at - interval '30 minutes' as is_recent, n.ended_at < at - interval '1 hour' as is_earlier
             from unnest(attempts) as n
             where n.outcome in ('completed', 'failed')
+            group by 1, 2, 5, 6, 7
         ) as a
         group by rollup (a.queue_id)
     )

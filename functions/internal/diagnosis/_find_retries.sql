@@ -9,6 +9,17 @@ language plpgsql stable
 as $$
 declare
     v_before constant timestamptz := pgbaton._long_ago(at);
+    -- The failures, and of each job type its last completion.
+    v_attempts constant pgbaton.attempt_sample[] := case when causes <> '{}' then array(
+        select a from unnest(attempts) as a where a.outcome = 'failed'
+        union all
+        select row(
+            a.queue_id, a.job_type, null, 'completed', null, null, null, null, null, null, max(a.ended_at)
+        )::pgbaton.attempt_sample
+        from unnest(attempts) as a
+        where a.outcome = 'completed'
+        group by a.queue_id, a.job_type
+    ) end;
     v_queue record;
     v_streak record;
     v_goes_on boolean;
@@ -34,7 +45,7 @@ begin
                 select
                     g.job_type, n.job_id, n.outcome, n.ended_at,
                     max(n.ended_at) filter (where n.outcome = 'completed') over (partition by g.job_type) as success_at
-                from unnest(attempts) as n
+                from unnest(v_attempts) as n
                 cross join lateral (values (null), (n.job_type)) as g (job_type)
                 where n.queue_id = v_queue.id
             ) as a
@@ -45,7 +56,7 @@ begin
         where least(s.jobs, v_queue.jobs) >= 3 and s.since < v_before
         order by s.job_type is not null, s.jobs desc, s.job_type
         limit 1;
-        v_tenant := case when not found then pgbaton._failing_tenant(v_queue.id, v_queue.queue, attempts, at) end;
+        v_tenant := case when not found then pgbaton._failing_tenant(v_queue.id, v_queue.queue, v_attempts, at) end;
         v_goes_on := v_queue.jobs > 1 and v_queue.last_at > at - interval '5 minutes';
         v_finding := case
             when v_tenant.kind is not null then v_tenant

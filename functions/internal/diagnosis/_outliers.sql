@@ -11,9 +11,10 @@ begin
         union all
         select * from pgbaton._find_failing_types(attempts, at, array(select w.worker_id from workers as w));
     end if;
+    if exists (select from unnest(attempts) as a where a.outcome = 'lost') then
+        return query select * from pgbaton._find_lost_leases(attempts, at);
+    end if;
     return query
-    select * from pgbaton._find_lost_leases(attempts, at)
-    union all
     select * from pgbaton._find_slower_types(attempts, queue_ids, at)
     union all
     select * from pgbaton._find_stopped_types(attempts, queue_ids, at);
