@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 
 import psycopg
@@ -11,6 +11,7 @@ from pgbaton._client import ignored_keys as _ignored_keys
 from pgbaton.cli._text import one_line
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted, UnknownQueue
+from pgbaton.models import ListedJob
 
 SAMPLE = 100
 """How many recent jobs are read for a note."""
@@ -42,12 +43,12 @@ class FileNames:
             )
 
 
-def ignored_keys(client: Client) -> Iterator[str]:
+def ignored_keys(client: Client, jobs_of: Callable[[str], list[ListedJob]]) -> Iterator[str]:
     """A warning for each queue that ignores keys although its recent jobs have some."""
     with suppress(psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
         for queue in client.granted_queues():
             with suppress(UnknownQueue, NotPermitted):  # it was dropped or revoked meanwhile
-                if client.ignores_keys(queue) and _has_keys(client, queue):
+                if client.ignores_keys(queue) and _has_keys(jobs_of(queue)):
                     yield _ignored_keys.warning(queue)
 
 
@@ -63,6 +64,9 @@ def kept_for_keys(client: Client, queue: str | None) -> str:
     )
 
 
-def _has_keys(client: Client, queue: str) -> bool:
-    found = client.find_jobs({"queue": queue}, SAMPLE)
-    return any(job.singleton_key is not None for job in client.list_jobs(found.job_ids))
+def recent_jobs(client: Client, queue: str) -> list[ListedJob]:
+    return client.list_jobs(client.find_jobs({"queue": queue}, SAMPLE).job_ids)
+
+
+def _has_keys(jobs: list[ListedJob]) -> bool:
+    return any(job.singleton_key is not None for job in jobs)
