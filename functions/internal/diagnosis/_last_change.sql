@@ -5,15 +5,13 @@ create or replace function pgbaton._last_change(
 )
 language plpgsql stable
 as $$
-declare
-    v_time text;
 begin
     if action is null then
         return;
     end if;
     select c.at, format(
         case a.action when 'pause_queue' then 'Paused by %s %s ago.' else 'Changed by %s %s ago: %s.' end,
-        a.actor, pgbaton._duration_text(now - c.at), pgbaton._truncate_text(c.change, 200)
+        a.actor, pgbaton._duration_text(now - c.at), pgbaton._change_text(c.change)
     )
     into at, sentence
     from (
@@ -25,12 +23,9 @@ begin
     ) as c
     cross join lateral (select n.* from pgbaton.audit as n where n.id = c.audit_id and n.at = c.at offset 0) as a
     where a.action = _last_change.action and c.at > now - interval '1 day'
-        and (setting is null or strpos(c.change, setting || ' from ') > 0)
+        -- Only the stored text says which settings changed. It ends with the description, which is a user's text.
+        and (setting is null or strpos(split_part(c.change, 'description from ', 1), setting || ' from ') > 0)
     order by c.at desc, c.audit_id desc
     limit 1;
-    -- Changes are stored with intervals as SQL writes them.
-    for v_time in select (regexp_matches(sentence, ' ([0-9]{2,4}:[0-5][0-9]:[0-5][0-9](?:[.][0-9]+)?)', 'g'))[1] loop
-        sentence := replace(sentence, ' ' || v_time, ' ' || pgbaton._duration_text(v_time::interval));
-    end loop;
 end;
 $$;
