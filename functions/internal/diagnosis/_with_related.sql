@@ -23,6 +23,7 @@ begin
                 where f.kind in ('failures', 'past failures', 'failing worker', 'tenant failures')
                     and (f.queue = v_finding.queue) is not false
             )
+            when 'postponed' then 'delayed keys' = any (v_kinds)
             when 'snoozing jobs' then 'snoozes' = any (v_kinds)
             when 'stale workers' then exists (select from unnest(findings) as f where f.kind = 'silent worker')
         end;
@@ -42,7 +43,33 @@ begin
                 v_finding.advice := v_other.advice;
                 v_finding.action := v_other.action;
                 v_finding.arguments := v_other.arguments;
+            else
+                select f.* into v_other from unnest(findings) as f
+                where f.kind = 'flood' and f.queue in (v_finding.queue, v_finding.subject ->> 'busy_queue')
+                limit 1;
+                if found then
+                    v_finding.cause := concat_ws(
+                        ' ', v_other.headline || '.', coalesce(v_other.cause, v_finding.cause)
+                    );
+                    v_finding.advice := concat_ws(' ', v_other.advice, v_finding.advice);
+                end if;
             end if;
+        elsif v_finding.kind = 'stopped' and v_finding.cause is null then
+            v_finding.cause := coalesce((
+                select f.headline || '.' from unnest(findings) as f
+                where f.queue = v_finding.queue and (f.kind = 'paused schedule' or f.kind = 'recent change'
+                    and f.subject ->> 'call' in ('drop_schedule', 'pause_schedule', 'declare_schedule',
+                        'create_schedule', 'revoke_queue'))
+                order by f.kind desc
+                limit 1
+            ), (
+                select 'These stopped at about the same time: '
+                    || pgbaton._first_five(array_agg(pgbaton._subject_text(f.queue, f.subject ->> 'job_type')))
+                    || '. They may share a producer.'
+                from unnest(findings) as f
+                where f.kind = 'stopped' and (f.queue, f.subject) <> (v_finding.queue, v_finding.subject)
+                    and f.since between v_finding.since - interval '15 minutes' and v_finding.since + '15 minutes'
+            ));
         elsif v_finding.kind = 'paused queue' and 'failures' = any (v_kinds) then
             v_finding.severity := 'warning';
         end if;
