@@ -32,7 +32,7 @@ begin
                 and sum(h.jobs) filter (where h.ago < 18) >= 9 as is_silent
             from halves as h
             group by 1, 2
-            having max(h.ago) >= 2
+            having max(h.ago) >= 2 and count(*) >= 2
         ), waiting as materialized (
             select (q.queue).id as queue_id, u.*, bool_or(u.is_cut) over (partition by (q.queue).id) as is_queue_cut
             from (
