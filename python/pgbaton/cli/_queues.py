@@ -8,7 +8,12 @@ from typing import Annotated, Any, TypeAlias
 
 import typer
 
-from pgbaton._client.sync.before import is_already, is_key_warning_on, queue_limits, queue_settings
+from pgbaton._client.sync.prior_state import (
+    is_already,
+    is_key_warning_on,
+    queue_limits,
+    queue_settings,
+)
 from pgbaton._serde.arguments import DEFAULT
 from pgbaton._util.text import suggested
 from pgbaton.cli._errors import fail

@@ -8,7 +8,7 @@ from typing import Annotated, Any, TypeAlias
 
 import typer
 
-from pgbaton._client.sync.before import is_schedule_paused
+from pgbaton._client.sync.prior_state import is_schedule_paused
 from pgbaton.cli._errors import fail, if_available, say
 from pgbaton.cli._io import (
     AsJson,

@@ -8,7 +8,7 @@ from typing import Annotated, NamedTuple
 
 import typer
 
-from pgbaton._client.sync.before import NO_LIMITS, TenantState, tenant_state
+from pgbaton._client.sync.prior_state import NO_LIMITS, TenantState, tenant_state
 from pgbaton._client.sync.tenant_counts import COUNTS, failures_of, lower_bounds, troubled
 from pgbaton._util.text import shell_word
 from pgbaton.cli._errors import say

@@ -15,8 +15,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from pgbaton._client import notices
-from pgbaton._client.aio.before import is_already, is_schedule_paused, tenant_state
 from pgbaton._client.aio.client import AsyncClient
+from pgbaton._client.aio.prior_state import is_already, is_schedule_paused, tenant_state
 from pgbaton._client.other_actions import other_actions
 from pgbaton._serde.arguments import JobSearch
 from pgbaton._util.text import plain
