@@ -6,33 +6,43 @@ language plpgsql stable
 as $$
 declare
     v_proven constant xid8 := pgbaton._proven_xid();
+    v_oldest constant xid8 := nullif(pg_snapshot_xmin(pg_current_snapshot()), pg_current_xact_id_if_assigned());
     v_due_from timestamptz;
-    v_due_until timestamptz;
+    v_events_from bigint;
+    v_newest record;
 begin
-    -- These kinds rise rarely, so one that is unproven is reason enough.
-    if exists (select from pgbaton._newest_watermark('released', 0) as w where w.below_xid >= v_proven) or exists (
+    select b.due_from, b.released_from into v_newest from pgbaton._scan_bounds() as b;
+    -- The watermarks of tenants rise rarely, so one that is unproven is reason enough.
+    if exists (
         select from pgbaton.watermark as w where pgbaton._is_tenant_lane(w.lane_id) is true and w.below_xid >= v_proven
-    ) or exists (
-        select from pgbaton.lane as l
-        cross join lateral pgbaton._newest_watermark('lane', l.id) as w
-        where l.queue_id = any (queue_ids) and l.tenant = '' and l.has_watermark and w.below_xid >= v_proven
+    ) or (
+        -- Looking behind the others would read ever more dead rows once a transaction has been open for a minute.
+        select w.below_xid > v_oldest from pgbaton.watermark as w
+        where w.kind = 'due' and w.lane_id = 0 and w.value < pgbaton._micros(v_newest.due_from - interval '1 minute')
+        order by w.kind desc, w.lane_id desc, w.value desc
+        limit 1
     ) then
         return true;
     end if;
-    -- The watermark of due jobs rises all the time, so look behind it. That would read ever more dead rows while a
-    -- transaction stays open, so after a minute assume the worst.
-    select pgbaton._proven_time('due', v_proven), b.due_from into v_due_from, v_due_until
-    from pgbaton._scan_bounds() as b;
-    return coalesce((
-        select w.below_xid > pg_snapshot_xmin(pg_current_snapshot()) from pgbaton.watermark as w
-        where w.kind = 'due' and w.lane_id = 0 and w.value < pgbaton._micros(v_due_until - interval '1 minute')
-        order by w.kind desc, w.lane_id desc, w.value desc
-        limit 1
-    ), false) or exists (
+    v_due_from := pgbaton._proven_time('due', v_proven);
+    v_events_from := pgbaton._event_watermark(v_proven);
+    return exists (
         select from only pgbaton.span as s
         where not s.ready and s.state in ('pending', 'retry', 'unknown_retry')
-            and s.run_at >= v_due_from and s.run_at < v_due_until and s.queue_id = any (queue_ids)
+            and s.run_at >= v_due_from and s.run_at < v_newest.due_from and s.queue_id = any (queue_ids)
+    ) or exists (
+        select from pgbaton.lane as l
+        cross join lateral pgbaton._newest_watermark('lane', l.id) as w
+        where l.queue_id = any (queue_ids) and l.tenant = '' and l.has_watermark and w.below_xid >= v_proven and (
+            select f.first_position from pgbaton._first_claimable(l.id, coalesce(
+                (select p.value from pgbaton._newest_proven_watermark('lane', l.id, v_proven) as p), 0
+            ), w.value) as f
+        ) is not null
+    ) or exists (
+        select from pgbaton.baton_release as r where r.id >= v_events_from and r.id < v_newest.released_from
+    ) or exists (
+        select from pgbaton.rewind as r where r.id >= v_events_from and r.id < v_newest.released_from
     ) or pgbaton._has_timed_pauses_or_tenant_limits()
-        and pgbaton._first_deferred_turn(v_due_from, v_due_until) is not null;
+        and pgbaton._first_deferred_turn(v_due_from, v_newest.due_from) is not null;
 end;
 $$;

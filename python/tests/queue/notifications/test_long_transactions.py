@@ -75,6 +75,20 @@ def test_a_job_that_is_due_after_the_sleep_that_its_producer_saw(db, clock, prod
     assert wait + seconds_until_claimable(db, clock) == pytest.approx(30)
 
 
+def test_a_job_that_later_ones_have_overtaken_starts_by_the_next_sweep(db, clock, producer):
+    """Its lane's watermark has passed it."""
+    producer.begin()
+    job = producer.enqueue("q", "k")
+    for n in range(12):
+        db.rows("select setval('pgbaton.position_seq', nextval('pgbaton.position_seq') + 50000)")
+        db.enqueue("q", str(n))
+        db.complete(db.claim("q"))
+        pass_time(db, clock, 1)
+    producer.commit()
+    assert seconds_until_claimable(db, clock) <= SWEEP
+    assert list(db.claim("q")) == [job]
+
+
 def test_the_worker_sleeps_in_full_again_afterwards(db, clock, producer):
     producer.begin()
     enqueue_later(producer, "1 second")
