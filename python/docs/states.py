@@ -143,8 +143,8 @@ letter that its retention has removed also has the resolution `expired`, and sho
 retention".
 
 Filters, such as `--state`, take the values of the second column. They also take `expired`, and
-`given_up` for a dead letter that was removed in any of these ways. The rest of this page uses the
-names in SQL.
+`given_up` for a dead letter that was removed in any of these ways. The commands' `--state` also
+takes `running`, `retrying` and `cancelled`. The rest of this page uses the names in SQL.
 
 ## States
 

@@ -19,6 +19,7 @@ from pgbaton.cli._errors import fail, say
 from pgbaton.cli._instead import hint_at_other_action
 from pgbaton.cli._io import confirm, instant, print_done, progress
 from pgbaton.cli._payload import parse
+from pgbaton.cli._states import states_named
 from pgbaton.client import Client
 from pgbaton.models import FoundJobs, JobActions
 
@@ -32,10 +33,9 @@ def _options(
     state: Annotated[
         list[str] | None,
         typer.Option(
-            help="In this state, by its name in SQL: waiting, pending, active or cancelling"
-            " (running), retry or unknown_retry (retrying), failed (a dead letter), given_up,"
-            " completed, stopped, unscheduled or unknown_stopped (cancelled), or expired; repeat"
-            " the option for any of several."
+            help="In this state: waiting, pending, running (active or cancelling), retrying (retry"
+            " or unknown_retry), failed (a dead letter), given_up, completed, cancelled (stopped,"
+            " unscheduled or unknown_stopped) or expired; repeat the option for any of several."
         ),
     ] = None,
     job_type: Annotated[
@@ -83,7 +83,7 @@ def _options(
 ) -> JobSearch:
     wanted = {
         "queue": queue,
-        "states": state or None,
+        "states": states_named(state or []) or None,
         "job_type": job_type,
         "tags": _tags(tag or None, tenant),
         "singleton_key": key,

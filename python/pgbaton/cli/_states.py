@@ -1,4 +1,4 @@
-"""The names that people read for job states. JSON and filters use those of SQL."""
+"""The names that people read for job states. JSON has those of SQL, and filters take both."""
 
 from __future__ import annotations
 
@@ -18,6 +18,16 @@ STATE_NAMES = {
     "expired": "expired",
 }
 """As in the dashboard's states.js. The part after a comma tells the states of one name apart."""
+FILTERED_AS = {
+    "running": ["active", "cancelling"],
+    "retrying": ["retry", "unknown_retry"],
+    "cancelled": ["stopped", "unscheduled", "unknown_stopped"],
+}
+"""The names that SQL does not know, and the states that they stand for in a filter."""
+
+
+def states_named(names: list[str]) -> list[str]:
+    return [state for name in names for state in FILTERED_AS.get(name, [name])]
 
 
 def state_name(state: str, resolution: str | None = None) -> str:

@@ -53,6 +53,14 @@ def test_tables_have_the_names_and_json_those_of_sql(run, client):
         assert '"active"' in run.out(*command, "--json"), command
 
 
+def test_a_filter_takes_the_name_that_a_table_prints(run, client):
+    running, cancelled = client.enqueue_batch("mail", range(2))
+    client.claim_job_batch("w", ["mail"], batch_size=1)
+    client.cancel_jobs(job_ids=[cancelled])
+    for name, found in ("running", [running]), ("cancelled", [cancelled]), ("retrying", []):
+        assert [job["id"] for job in run.json("job", "list", "--state", name)["jobs"]] == found
+
+
 def test_stats_names_its_counts_like_top(run, client):
     client.enqueue_batch("mail", range(3))
     client.claim_job_batch("w", ["mail"], batch_size=1)
