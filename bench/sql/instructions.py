@@ -170,7 +170,7 @@ def add_row_of_idle_worker(policy: str, is_announced: bool) -> None:
     """The enqueue, claim and report of one job, with a clock that each job advances."""
     name = "an idle worker's job" + ", keyed" * (policy == "fifo") + ANNOUNCED * is_announced
     set_up, calls = idle_job.statements(f"idle{len(WORKLOADS)}_", policy, is_announced)
-    clock = f"{NOON} + interval '1 hour' + pg_sequence_last_value('public.turn') * interval '25 ms'"
+    clock = f"{NOON} + interval '5 s' + pg_sequence_last_value('public.turn') * interval '25 ms'"
     WORKLOADS[name] = "\n".join(calls)
     AROUND[name] = ([set_clock(clock), *set_up], ["delete from pgbaton.sleeper"])
 

@@ -53,6 +53,7 @@ begin
     ) as l
     where (l.queue_id in (select unnest(queue_ids))) is true
     union all
+    -- A row without an outcome is no attempt. It says that the figures of this queue and job type are estimates.
     select p.queue_id, p.job_type, null, null, null, null, null, null, null, null, null
     from periods as p
     where p.weight > 1

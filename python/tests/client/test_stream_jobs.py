@@ -434,6 +434,7 @@ ENDS_NO_RUNNING_JOB = {
     "set_queue_limits",
     "cancel_jobs",
     "change_priority",
+    "claim_announced",
     "claim_job_batch",
     "claimed_jobs",
     "cleanup_expired_jobs",

@@ -29,6 +29,7 @@ UNDELIVERED = "context canceled: the stream ended before the job was delivered"
 ENDS_JOBS = {
     "acknowledge_cancellation",
     "complete_and_claim",
+    "complete_announced",
     "complete_claim",
     "complete_job",
     "complete_jobs",
@@ -179,6 +180,8 @@ class Streams(WorkerCalls):
 
 def _ended(function: str, given: Required, rows: Rows) -> list[int]:
     """The finished jobs: that of a single-job call, which raises on failure, or those marked ok."""
+    if function == "complete_announced" and not rows[0][0]:  # it refuses without an error
+        return []
     if (job_id := given.get("job_id")) is not None:
         return [int(str(job_id))]
     job_ids = given.get("job_ids")

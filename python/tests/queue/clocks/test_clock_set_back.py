@@ -61,6 +61,7 @@ HARMLESS = {
     ("key_start", "last_at"),
     ("job", "waits_since"),
     ("sleeper", "expected_by"),
+    ("sleeper", "announced_at"),
 }
 """One that is ahead counts as past (test_r02_...), or bounds a debounce later than it would."""
 ONLY_SHOWN = {
