@@ -63,6 +63,10 @@ HOLDINGS = {
 # These give no verdict: they pass over the jobs of other leases.
 SILENT = {
     "complete_claim": f"select 'ok' where pgbaton.complete_claim({TOKEN}) > 3",
+    "complete_announced": "select 'ok'"
+    f" from pgbaton.complete_announced({ONE}, {TOKEN}) where is_stored",
+    "complete_announced with a result": "select 'ok'"
+    f" from pgbaton.complete_announced({ONE}, {TOKEN}, '1') where is_stored",
     "claimed_jobs": f"select 'ok' from pgbaton.claimed_jobs({TOKEN}) where id = any ({ALL})",
     "isolate_jobs": f"select 'ok' where pgbaton.isolate_jobs({ALL}, {TOKEN}) > 0",
     "isolated_jobs": f"select 'ok' from pgbaton.isolated_jobs({TOKEN}) where job_id = any ({ALL})",

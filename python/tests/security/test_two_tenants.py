@@ -184,6 +184,8 @@ def values_at(victim: Tenant, offset: dict[str, Any]) -> dict[str, list[Any]]:
         "since": ["-infinity"],
         "until timestamp with time zone": ["infinity"],
         "priority": [100],
+        "filter_id": [1],
+        "lane_ids": [list(range(1, 101))],
         "tenant": [victim.its("customer")],
         "duration": ["1 hour"],
         "key": [["path"], [victim.its("path")]],

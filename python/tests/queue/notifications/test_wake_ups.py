@@ -36,7 +36,7 @@ NEVER = {
         set_setting runnable_jobs job_statuses pause_tenant
         note_enqueue_counts claim_job_batch wait_for_jobs cleanup_expired_jobs two_phase_backoff
         take_lease_failures wait_for_subscriptions repair_sequences wait_for_results
-        take_expired_retries wait_causes
+        take_expired_retries wait_causes claim_announced
         why_not_running unregister_worker parent_outcomes blocked_jobs job_dependencies
         last_progress spark_lookup spark_forget spark_renew""",
     "the trigger of the view enqueue_inbox, which is tried": "enqueue_inbox_rows",
@@ -209,6 +209,7 @@ WAYS = {
         Way("complete_and_claim(array[%(job)s], %(token)s, 'other', job_types => '{none}')",
             TWO, BATON),
         Way("complete_job(%(job)s, '{}', %(token)s)", Scene.run_one_before_a_child),
+        Way("complete_announced(%(job)s, %(token)s)", Scene.run_one_before_a_child),
         Way("fail_job(%(job)s, 'no', %(token)s)", ONE),
         Way("fail_job(%(job)s, 'no', %(token)s, false)", TWO, ("continue", "singleton", "stately")),
         Way("fail_jobs(array[%(job)s], '{no}', %(token)s)", ONE),
@@ -336,7 +337,39 @@ class ClaimingSleeper(Sleeper):
             super().look()
 
 
-SLEEPERS = (Sleeper, ClaimingSleeper)
+class AnnouncedSleeper(Sleeper):
+    """Claims only from the lanes that it is told of, and never makes the check that follows."""
+
+    def look(self) -> None:
+        self.looks += 1
+        [(channel, wait)] = self.session.rows(
+            "select * from pgbaton.wait_for_subscriptions('sleeper',"
+            " jsonb_build_array(jsonb_build_object('queue', %s::text)), '{}', '30 s', true, 1)",
+            self.queue,
+        )
+        self.session.conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
+        self.wait = wait.total_seconds()
+        if self.wait == 0:
+            self.jobs += self.claim()
+            self.wait = AT_ONCE
+
+    def passes(self) -> None:
+        self.session.conn.execute("select 1")
+        lanes = [note.payload.partition(":")[2] for note in self.session.conn.notifies(timeout=0)]
+        if self.wait <= AT_ONCE or "" in lanes or (lanes and not self.claims_all_of(lanes)):
+            self.look()
+
+    def claims_all_of(self, lanes: list[str]) -> bool:
+        *jobs, (_, reason) = self.session.rows(
+            "select id, headers ->> 'wait_reason'"
+            " from pgbaton.claim_announced('sleeper', 1, %s::integer[])",
+            lanes,
+        )
+        self.jobs += [job for job, _ in jobs]
+        return reason == "idle"
+
+
+SLEEPERS = (Sleeper, ClaimingSleeper, AnnouncedSleeper)
 
 
 class Party:
