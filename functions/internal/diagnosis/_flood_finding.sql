@@ -26,7 +26,7 @@ begin
                 round(v_now.copies)
             ),
             jsonb_build_object('job_type', job_type, 'job_id', job_id),
-            format('%s arrived in the last hour.', pgbaton._count_text(jobs, 'job')),
+            format('At least %s arrived in the last hour.', pgbaton._count_text(jobs, 'job')),
             'Check whether its producer retries or runs twice. A deduplication id would skip the copies.', 'find_jobs',
             pgbaton._job_search(jsonb_build_object('queue', v_queue, 'job_type', job_type)),
             cause => 'The latest jobs are duplicates, with equal payloads. Earlier ones were not.'
@@ -35,7 +35,7 @@ begin
     return case when jobs >= greatest(50, 5 * peak) then pgbaton._finding(
         'flood', v_queue, null,
         format(
-            '%s of %s arrived in the last hour, instead of up to %s', pgbaton._count_text(jobs, 'job'),
+            'At least %s of %s arrived in the last hour, instead of up to %s', pgbaton._count_text(jobs, 'job'),
             pgbaton._subject_text(v_queue, job_type), pgbaton._count_text(peak)
         ),
         jsonb_build_object('job_type', job_type, 'job_id', job_id), 'In a long backlog, there may be more.',
