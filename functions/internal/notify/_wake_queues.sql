@@ -6,7 +6,7 @@ returns void
 language plpgsql volatile
 as $$
 declare
-    v_floor constant bigint := pgbaton._sleeper_floor();
+    v_floor constant bigint := pgbaton._floor_for_waking();
     v_sleepers pgbaton.sleeper[];
 begin
     -- Take the lock by which _is_seen_by_all recognizes this transaction, even if it wrote no span. Otherwise a worker

@@ -1,8 +1,8 @@
 -- Shortens an idle worker's wait to the next sweep, if a long transaction could otherwise keep a job of its queues
--- waiting for the poll. Such a job may be behind a watermark. Or it is delayed, and not committed yet.
--- has_open_delays: from _has_open_delays, before the worker read its lanes.
+-- waiting for the poll. Such a job may be behind a watermark. Or its producer may not notify this worker.
+-- may_miss_jobs: there may be such a producer. Find that out before the worker reads its lanes.
 create or replace function pgbaton._wait_for_sweep(
-    queue_ids integer[], at timestamptz, wait interval, has_open_delays boolean
+    queue_ids integer[], at timestamptz, wait interval, may_miss_jobs boolean
 )
 returns interval
 language plpgsql volatile
@@ -16,6 +16,6 @@ begin
     if wait <= v_until_sweep then
         return wait;
     end if;
-    return case when has_open_delays or pgbaton._may_hide_jobs(queue_ids) then v_until_sweep else wait end;
+    return case when may_miss_jobs or pgbaton._may_hide_jobs(queue_ids) then v_until_sweep else wait end;
 end;
 $$;

@@ -187,6 +187,31 @@ def test_a_claim_above_read_committed_is_left_to_the_general_call(db, workers, l
     db.commit()
 
 
+@pytest.mark.parametrize("level", ["read committed", "repeatable read", "serializable"])
+@pytest.mark.parametrize("kind", ["single", "batch", "delayed"])
+def test_an_urgent_job_whose_producer_missed_the_worker_is_not_passed_over(
+    db, workers, open_session, clock, level, kind
+):
+    add = {
+        "single": "enqueue_job('q', singleton_key => 'urgent', priority => 200)",
+        "batch": "enqueue_batch('q', '{1}', '{urgent}', priority => 200)",
+        "delayed": "enqueue_job('q', singleton_key => 'urgent', priority => 200, delay => '1 ms')",
+    }[kind]
+    producer = open_session()
+    producer.begin_with_snapshot(level)
+    if level != "read committed":  # such a producer escapes even a settled registration
+        workers.register("a")
+    producer.rows(f"select pgbaton.{add}")
+    if level == "read committed":
+        workers.register("a")
+    producer.commit()
+    clock.advance("10 milliseconds")
+    db.enqueue("q", "later")
+    assert workers.heard() == {"a": "0:1"}
+    jobs, reason = workers.claim("a")
+    assert (len(jobs), reason) in ((2, "idle"), (0, None)), "both jobs, or the general call"
+
+
 def test_a_job_behind_the_watermark_is_left_to_the_general_call(db, workers, clock):
     job = db.enqueue("q", "k")
     [token] = db.claim("q").values()

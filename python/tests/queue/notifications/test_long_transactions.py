@@ -89,6 +89,25 @@ def test_a_job_that_later_ones_have_overtaken_starts_by_the_next_sweep(db, clock
     assert list(db.claim("q")) == [job]
 
 
+@pytest.mark.parametrize("level", ["repeatable read", "serializable"])
+def test_workers_check_at_each_sweep_for_a_day_after_a_producer_with_a_snapshot(
+    db, clock, producer, level
+):
+    """Such a producer does not notify a worker that has become idle since its snapshot."""
+    producer.begin(level)
+    producer.enqueue("q", "k")
+    producer.commit()
+    db.complete(db.claim("q"))
+
+    def wait():
+        query = "select wait from pgbaton.wait_for_subscriptions('w', null, '{}', '600 s', true, 1)"
+        return [db.one(query) for _ in range(2)][-1].total_seconds()
+
+    assert 0 < wait() <= SWEEP
+    clock.advance("25 hours")
+    assert wait() == POLL
+
+
 def test_the_worker_sleeps_in_full_again_afterwards(db, clock, producer):
     producer.begin()
     enqueue_later(producer, "1 second")
