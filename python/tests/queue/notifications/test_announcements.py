@@ -212,6 +212,23 @@ def test_an_urgent_job_whose_producer_missed_the_worker_is_not_passed_over(
     assert (len(jobs), reason) in ((2, "idle"), (0, None)), "both jobs, or the general call"
 
 
+@pytest.mark.parametrize("wanted", [WANTED, None], ids=["named queues", "all queues"])
+def test_a_grant_that_restricts_the_worker_applies_before_it_is_woken(db, workers, wanted):
+    db.rows("""do $$ begin
+        create role test_announcements in role pgbaton_worker;
+    exception when duplicate_object then null; end $$""")
+    workers.session.rows("set role test_announcements")
+    register = "select pgbaton.wait_for_subscriptions('a', %s, take_turns => true, filter_id => 1)"
+    for _ in range(2):
+        workers.session.rows(register, wanted)
+    db.enqueue("q", "k")
+    db.begin()
+    db.rows("set local pgbaton.notify = off")  # so that its row stays
+    db.rows("select pgbaton.grant_queue('test_announcements', 'limited', 'work')")
+    db.commit()
+    assert workers.claim("a") == ({}, None)
+
+
 def test_a_job_behind_the_watermark_is_left_to_the_general_call(db, workers, clock):
     job = db.enqueue("q", "k")
     [token] = db.claim("q").values()
