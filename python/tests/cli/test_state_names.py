@@ -69,3 +69,21 @@ def test_stats_names_its_counts_like_top(run, client):
     assert row[1:7] == ["2", "0", "0", "1", "0", "0"]
     [counts] = run.json("stats", "mail")
     assert (counts["pending"], counts["processing"], counts["dlq"]) == (2, 1, 0)
+
+
+def test_headlines_name_each_state_as_the_tables_do(conn):
+    named = conn.execute(
+        "select s::text, pgbaton._state_name(s) from unnest(enum_range(null::pgbaton.job_state)) s"
+    ).fetchall()
+    assert dict(named) == {state: STATE_NAMES[state].partition(",")[0] for state in JobState}
+
+
+def test_job_why_has_the_names_and_why_not_running_those_of_sql(run, client):
+    parent = client.enqueue_job("mail")
+    child = client.enqueue_job("mail", after=[parent])
+    client.claim_job_batch("w", ["mail"])
+    assert f"waits for job {parent}, which is running." in run.out("job", "why", child)
+    assert f"waits for job {parent}, which is active." in client.why_not_running(child)
+    client.cancel_jobs(job_ids=[child])
+    assert f"Job {child} has finished: cancelled" in run.out("job", "why", child)
+    assert f"Job {child} has finished: unscheduled at" in client.why_not_running(child)
