@@ -1,9 +1,11 @@
--- One login for each program. Set their passwords with \password.
+-- One login for each program. Run this as a superuser, and set the passwords with \password.
 create role shop_web login in role pgbaton_producer;
 -- The worker enqueues the nightly report.
 create role shop_worker login in role pgbaton_worker;
 grant pgbaton_producer to shop_worker;
 create role shop_alert login in role pgbaton_monitor;
+-- For the person who runs the commands that an alert suggests.
+create role shop_operator login in role pgbaton_operator;
 alter role shop_web set idle_in_transaction_session_timeout = '1 min';
 
 -- The first grant restricts a role to the queues that it is granted.

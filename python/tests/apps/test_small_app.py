@@ -49,7 +49,8 @@ def test_the_commands_of_the_page(empty_dsn):
 def test_each_program_works_with_its_own_login(dsn):
     prefix = f"shop{uuid4().hex[:8]}_"  # roles belong to the whole server
     run("python -m shop.queues && python -m shop.queues", dsn)
-    web, worker, alert = roles = [prefix + name for name in ("web", "worker", "alert")]
+    roles = [prefix + name for name in ("web", "worker", "alert", "operator")]
+    web, worker, alert, operator = roles
     with psycopg.connect(dsn, autocommit=True) as conn:
         conn.execute((APP / "deploy/roles.sql").read_text().replace("shop_", prefix))
         try:
@@ -61,6 +62,7 @@ def test_each_program_works_with_its_own_login(dsn):
             assert not re.search("WARNING|ERROR", output)
             check = unit("shop-alert.service")["Service"]["ExecStart"].rpartition("/")[2]
             run(check, make_conninfo(dsn, options=f"-c role={alert}"))
+            run("pgbaton schedule list", make_conninfo(dsn, options=f"-c role={operator}"))
         finally:
             conn.execute(f"drop role {', '.join(roles)}")
 
