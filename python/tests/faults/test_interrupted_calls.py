@@ -20,9 +20,10 @@ pytestmark = pytest.mark.slow
 # They look at no table.
 LOCK_FREE = {"result_header", "two_phase_backoff", "version"}
 # Volatile, since they look again in a new snapshot; they write nothing. The contract's call of
-# act_on_jobs is a dry run.
+# act_on_jobs is a dry run, and that of claim_announced has a filter that is not registered.
 LOOK_TWICE = {
     "act_on_jobs",
+    "claim_announced",
     "get_job",
     "isolated_jobs",
     "job_attempts",
