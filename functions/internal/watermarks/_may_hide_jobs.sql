@@ -12,11 +12,8 @@ declare
     v_newest record;
 begin
     select b.due_from, b.released_from into v_newest from pgbaton._scan_bounds() as b;
-    -- The watermarks of tenants rise rarely, so one that is unproven is reason enough.
-    if exists (
-        select from pgbaton.watermark as w where pgbaton._is_tenant_lane(w.lane_id) is true and w.below_xid >= v_proven
-    ) or (
-        -- Looking behind the others would read ever more dead rows once a transaction has been open for a minute.
+    -- Looking behind the watermarks would read ever more dead rows once a transaction has been open for a minute.
+    if (
         select w.below_xid > v_oldest from pgbaton.watermark as w
         where w.kind = 'due' and w.lane_id = 0 and w.value < pgbaton._micros(v_newest.due_from - interval '1 minute')
         order by w.kind desc, w.lane_id desc, w.value desc
@@ -42,7 +39,7 @@ begin
         select from pgbaton.baton_release as r where r.id >= v_events_from and r.id < v_newest.released_from
     ) or exists (
         select from pgbaton.rewind as r where r.id >= v_events_from and r.id < v_newest.released_from
-    ) or pgbaton._has_timed_pauses_or_tenant_limits()
+    ) or pgbaton._has_hidden_turns(queue_ids, v_proven) or pgbaton._has_timed_pauses_or_tenant_limits()
         and pgbaton._first_deferred_turn(v_due_from, v_newest.due_from) is not null;
 end;
 $$;

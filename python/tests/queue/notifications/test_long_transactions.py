@@ -1,6 +1,9 @@
 """A job that a long transaction commits does not wait for an idle worker's poll."""
 
+import itertools
+
 import pytest
+from psycopg.types.json import Jsonb
 from sessions import Clock
 
 WAIT = "select wait from pgbaton.wait_for_jobs(%s, array[%s], max_wait => '10 minutes')"
@@ -87,6 +90,48 @@ def test_a_job_that_later_ones_have_overtaken_starts_by_the_next_sweep(db, clock
     producer.commit()
     assert seconds_until_claimable(db, clock) <= SWEEP
     assert list(db.claim("q")) == [job]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("producer", ["tenants"], indirect=True)
+@pytest.mark.parametrize("hidden", ["job", "turn", "joint turn"])
+def test_a_tenant_that_was_overtaken_starts_by_the_next_sweep(db, clock, producer, hidden):
+    """Many jobs and turns are served meanwhile, since their watermarks rise at random."""
+    keys = itertools.count()
+
+    def enqueue(session, tenants, job_types="x"):
+        jobs = [
+            {"singleton_key": str(next(keys)), "tags": [f"tenant:{name}"], "job_type": job_type}
+            for name in tenants
+            for job_type in job_types
+        ]
+        session.rows("select pgbaton.enqueue_jobs('q', %s)", Jsonb(jobs))
+
+    def serve_others():
+        enqueue(db, ["busy"] * 200)
+        enqueue(db, [f"other {n}" for n in range(20)] * 2, "xy")
+        while claimed := db.claim("q"):
+            db.complete(claimed)
+
+    enqueue(db, ["quiet"], "xy")
+    serve_others()
+    producer.begin()
+    if hidden == "job":  # in a lane that already has its turn
+        enqueue(db, ["busy"])
+        enqueue(producer, ["busy"])
+    elif hidden == "turn":
+        enqueue(producer, ["quiet"])
+    else:  # An open claim keeps others from a limited tenant, and joins the turns of its lanes.
+        db.rows("select pgbaton.set_tenant_limits('q', 'quiet', 9)")
+        enqueue(db, ["quiet"] * 2, "xy")
+        assert producer.claim("q", 1)
+    for _ in range(12):
+        db.rows("select setval('pgbaton.position_seq', nextval('pgbaton.position_seq') + 50000)")
+        serve_others()
+        pass_time(db, clock, 1)
+    producer.commit()
+    assert seconds_until_claimable(db, clock) <= SWEEP
+    assert db.claim("q")
 
 
 @pytest.mark.parametrize("level", ["repeatable read", "serializable"])
