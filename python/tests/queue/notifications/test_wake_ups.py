@@ -7,6 +7,7 @@ their commits, isolation level and policy. The sleeper does what wait_for_jobs t
 from __future__ import annotations
 
 import random
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any
@@ -209,7 +210,10 @@ WAYS = {
         Way("complete_and_claim(array[%(job)s], %(token)s, 'other', job_types => '{none}')",
             TWO, BATON),
         Way("complete_job(%(job)s, '{}', %(token)s)", Scene.run_one_before_a_child),
-        Way("complete_announced(%(job)s, %(token)s)", Scene.run_one_before_a_child),
+        # It stores nothing if the other producer has given the key a next job.
+        Way("complete_job(%(job)s, null, %(token)s)"
+            " from pgbaton.complete_announced(%(job)s, %(token)s) where not is_stored",
+            Scene.run_one_before_a_child),
         Way("fail_job(%(job)s, 'no', %(token)s)", ONE),
         Way("fail_job(%(job)s, 'no', %(token)s, false)", TWO, ("continue", "singleton", "stately")),
         Way("fail_jobs(array[%(job)s], '{no}', %(token)s)", ONE),
@@ -542,7 +546,7 @@ def test_every_function_is_in_the_wake_up_matrix(open_session: Open) -> None:
             " and left(p.proname, 1) <> '_'"
         )
     }
-    tried = {call.partition("(")[0] for call in WAYS} - {"inbox"}
+    tried = {name for call in WAYS for name in re.findall(r"(?:^|from pgbaton\.)(\w+)\(", call)}
     excused = {name for names in NEVER.values() for name in names.split()}
     assert not tried & excused
     assert public - tried - excused == set(), "give them a way or a reason"
