@@ -110,6 +110,8 @@ class Checker:
         self._claimed: list[Job] = []
         self._starts: dict[tuple, list[int]] = defaultdict(list)
         self._paused: set[tuple] = set()
+        self._noticed_at: dict[tuple, int] = {}
+        """When claims know that a pause has ended. One that runs out is like a due time."""
         self._up: set[str] = set()
         self._served_at: dict[str, int] = {}
         self._unnoticed_deaths = 0
@@ -168,8 +170,9 @@ class Checker:
     def on_paused(self, queue, tenant) -> None:
         self._paused.add((queue, tenant))
 
-    def on_resumed(self, queue, tenant) -> None:
+    def on_resumed(self, queue, tenant, ran_out=False) -> None:
         self._paused.remove((queue, tenant))
+        self._noticed_at[queue, tenant] = self.now + NOTICE * ran_out
         for job in self._first_jobs():
             if job.lane.queue == queue and tenant in (None, job.lane.tenant):
                 job.passes = job.lost_slots = 0
@@ -238,6 +241,8 @@ class Checker:
         subscription = self._subscription(claimer, job)
         is_free = not (job.is_delayed or job.parent or self._limits(job.lane))
         if not (subscription and not subscription.max_wait and is_free and job.free_at < self.now):
+            return
+        if self.now < self._noticed_at.get((job.lane.queue, job.lane.tenant), 0):
             return
         if not job.was_returned and any(one.lane.priority < job.lane.priority for one in taken):
             self._report(OUTRANKED, job.lane, f"{claimer.name} left job {job.id}")

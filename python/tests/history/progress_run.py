@@ -104,7 +104,8 @@ class Run:
                     self.client.resume_queue(queue)
                 elif not pause.runs_out:
                     self.client.resume_tenant(queue, tenant)
-                self.note("resumed", queue=queue, tenant=tenant)
+                ran_out = bool(tenant) and pause.runs_out
+                self.note("resumed", queue=queue, tenant=tenant, ran_out=ran_out)
 
     def produce(self) -> None:
         for index, source in enumerate(self.plan.sources):

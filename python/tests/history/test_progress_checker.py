@@ -6,7 +6,16 @@ from dataclasses import replace
 from itertools import count
 
 import pytest
-from progress_checker import EARLY, IDLE, LOST_LIMIT, NEEDLESS_YIELD, OUTRANKED, PASSED, faults_of
+from progress_checker import (
+    EARLY,
+    IDLE,
+    LOST_LIMIT,
+    NEEDLESS_YIELD,
+    NOTICE,
+    OUTRANKED,
+    PASSED,
+    faults_of,
+)
 from progress_plan import TICK, Limit, Plan, Queue, Subscription, Worker
 
 BOTH = Worker("first", (Subscription("work"), Subscription("chores")), capacity=1)
@@ -77,6 +86,21 @@ def test_only_a_flood_of_higher_priority_may_go_first(priority, broken):
     story = Story(PLAIN, BOTH)
     story.enqueue()
     story.flood(priority=priority)
+    assert story.broken() == broken
+
+
+@pytest.mark.parametrize(
+    ("ran_out", "later", "broken"),
+    [(False, 0, [OUTRANKED]), (True, NOTICE - TICK, []), (True, NOTICE, [OUTRANKED])],
+)
+def test_only_a_pause_that_runs_out_may_be_noticed_late(ran_out, later, broken):
+    story = Story(PLAIN, BOTH)
+    story.note("paused", queue="work", tenant="cafe")
+    story.enqueue(tenant="cafe", priority=200)
+    story.now += TICK
+    story.note("resumed", queue="work", tenant="cafe", ran_out=ran_out)
+    story.now += later
+    story.run(story.enqueue("import", tenant="acme"))
     assert story.broken() == broken
 
 
