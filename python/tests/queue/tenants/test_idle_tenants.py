@@ -178,6 +178,15 @@ def test_an_idle_claim_skips_a_tenant_that_another_claim_has_locked(db, worker):
     assert claim(worker)[0] == [held]
 
 
+def test_an_idle_claim_skips_a_queue_whose_limits_are_being_changed(db, worker):
+    held, other = add(db), add(db, queue="r")
+    db.begin()
+    db.rows("select pgbaton.set_tenant_limits('q', null, 2)")
+    assert claim(worker)[0] == [other]
+    db.commit()
+    assert claim(worker)[0] == [held]
+
+
 def test_an_idle_claim_starts_one_job_of_a_key_with_two_holders(db, worker):
     db.rows("select pgbaton.create_fifo_queue('f'), pgbaton.set_tenant_mode('f')")
     db.rows("select pgbaton.run_maintenance()")
