@@ -83,7 +83,7 @@ def test_the_sdist_takes_all_of_the_tree() -> None:
     taken = project["tool"]["hatch"]["build"]["targets"]["sdist"]["only-include"]
     ignored = {".git", ".venv", "build", "dist", "spark-warehouse", "metastore_db", "derby.log"}
     ignored |= {".hypothesis", ".mypy_cache", ".pytest_cache", ".ruff_cache", "pyproject.toml"}
-    here = {path.name for path in ROOT.iterdir()} - ignored - {"PKG-INFO"}
+    here = {path.name for path in ROOT.iterdir()} - ignored - {".proof", "PKG-INFO"}
     assert here == set(taken)
 
 
