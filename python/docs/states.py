@@ -118,7 +118,7 @@ INTRO = """\
 ## Names
 
 The guides, the dashboard and the commands use the [names](concepts.md#states) in the first column.
-Programs get those in the other columns.
+Programs get those in the other columns, and so does a command's table that is piped.
 
 | Name | `state` in SQL, Python, JSON and Spark | Count in `live_stats` | Label `state` of metrics |
 |---|---|---|---|

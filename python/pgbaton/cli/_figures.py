@@ -13,7 +13,7 @@ from rich.cells import cell_len
 from pgbaton._util.text import printable, suggested
 from pgbaton.cli._comparison import Compared, side_by_side, stacked
 from pgbaton.cli._errors import say
-from pgbaton.cli._io import AsJson, Dsn, client_of, out, print_json
+from pgbaton.cli._io import AsJson, Dsn, client_of, is_for_people, out, print_json
 from pgbaton.cli._text import duration, seconds
 from pgbaton.models import JobTypeStats, WorkerStats
 
@@ -75,10 +75,11 @@ def types(
         print_json(rows)
     elif rows:
         figures = {"backlog": "backlog", **FIGURES, "enqueued": "last_enqueued_at"}
+        not_due = "scheduled" if is_for_people() else "later"
         if any(row.scheduled for row in rows):
-            figures = {"scheduled": "scheduled", **figures}
+            figures = {not_due: "scheduled", **figures}
         _print(rows, {"queue": "queue", "type": "job_type"}, figures, period, earlier_by)
-        later = "scheduled: jobs that are not yet due; " if "scheduled" in figures else ""
+        later = f"{not_due}: jobs that are not yet due; " if not_due in figures else ""
         say(f"{later}enqueued: time since the last enqueue")
         _say_listing(["--queue", rows[0].queue, "--type", rows[0].job_type])
     else:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from typing import Annotated, Any, TypeAlias
@@ -92,6 +92,11 @@ def out(fits_columns: bool = False) -> Console:
     return console
 
 
+def is_for_people() -> bool:
+    """Whether stdout is a terminal. Scripts read a pipe, so its tables have SQL's state names."""
+    return out().is_terminal
+
+
 NAMES = ("queue", "name", "singleton_key", "job_type")
 WHOLE = ("reason", "cause")
 """Text that is not shortened, since no other command shows it, or one takes it as an option."""
@@ -109,27 +114,37 @@ def print_rows(
     as_json: bool,
     nothing: str,
     minor: Sequence[str] = (),
+    headings: Mapping[str, str] | None = None,
 ) -> None:
     """Prints rows as a table of the given columns, or with all columns as JSON.
 
-    In a narrow terminal, `minor` columns move below their row, from the first on.
+    In a narrow terminal, `minor` columns move below their row, from the first on. `headings`
+    renames columns for people.
     """
     if as_json:
         print_json(rows)
     elif not rows:
         say(nothing)
     else:
-        cells = {name: [cell_text(name, _value(row, name)) for row in rows] for name in columns}
-        numbers = {n for n in cells for row in rows if type(getattr(row, n)) in (int, float, Count)}
+        values = _values(rows, columns)
+        if headings and is_for_people():
+            values = {headings.get(name, name): values[name] for name in values}
+        cells = {name: [cell_text(name, value) for value in values[name]] for name in values}
+        numbers = {n for n in values for value in values[n] if type(value) in (int, float, Count)}
         print_table(out(), cells, numbers, minor)
 
 
-def _value(row: Any, field: str) -> Any:
-    """A field for people. The name of a state includes the row's resolution."""
-    value = getattr(row, field)
-    if field in STATES and value is not None:
-        return state_name(value, getattr(row, "resolution", None))
-    return value
+def _values(rows: Sequence[Any], fields: Iterable[str]) -> dict[str, list[Any]]:
+    """The values of each field. For people, the name of a state includes the row's resolution."""
+    values = {name: [getattr(row, name) for row in rows] for name in fields}
+    if is_for_people():
+        for name in values.keys() & STATES:
+            values[name] = [
+                state and state_name(state, getattr(row, "resolution", None))
+                for row, state in zip(rows, values[name], strict=True)
+            ]
+            values.pop("resolution", None)
+    return values
 
 
 def say_if_full(rows: Sequence[Any], limit: int, advice: str) -> None:
@@ -176,9 +191,7 @@ def print_record(row: Any, as_json: bool, **more: Any) -> None:
 
 
 def _fields(row: Any) -> list[tuple[str, Any]]:
-    names = row.__dataclass_fields__
-    in_state = ["resolution"] if "state" in names else []
-    return [(name, _value(row, name)) for name in names if name not in in_state]
+    return [(name, value) for name, [value] in _values([row], row.__dataclass_fields__).items()]
 
 
 def print_answer(answer: dict[str, Any], text: object, as_json: bool) -> None:

@@ -19,7 +19,7 @@ from pgbaton.cli._text import Count
 from pgbaton.errors import UnknownJob
 from pgbaton.models import WaitCause
 
-COLUMNS = ["id", "state", "job_type", "attempt", "ended_at", "error_message"]
+COLUMNS = ["id", "state", "resolution", "job_type", "attempt", "ended_at", "error_message"]
 FINISHED = ["completed", "stopped", "unscheduled", "unknown_stopped", "given_up", "failed"]
 UNFINISHED = ["waiting", "pending", "active", "retry", "unknown_retry", "cancelling"]
 MAX_COUNTED = 10_000

@@ -1,4 +1,4 @@
-"""The names that people read for job states. JSON has those of SQL, and filters take both."""
+"""The names that people read for job states. JSON and pipes have SQL's; filters take both."""
 
 from __future__ import annotations
 
@@ -18,6 +18,8 @@ STATE_NAMES = {
     "expired": "expired",
 }
 """As in the dashboard's states.js. The part after a comma tells the states of one name apart."""
+COUNT_NAMES = {"pending": "ready", "processing": "running", "dlq": "failed"}
+"""For the columns of `live_stats`."""
 FILTERED_AS = {
     "running": ["active", "cancelling"],
     "retrying": ["retry", "unknown_retry"],

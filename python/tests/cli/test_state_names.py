@@ -3,12 +3,26 @@
 import re
 
 import pytest
+from rich.text import Text
 
 from pgbaton import _assemble
 from pgbaton.cli._states import STATE_NAMES, state_name
 from pgbaton.models import JobState
 
 ROOT = _assemble.source_root()
+
+
+@pytest.fixture
+def at_terminal(run, monkeypatch):
+    """Runs a command as in a wide terminal, and returns its output without styles."""
+
+    def out(*command):
+        with monkeypatch.context() as patch:
+            patch.setenv("TTY_COMPATIBLE", "1")
+            patch.setenv("COLUMNS", "200")
+            return Text.from_ansi(run.out(*command)).plain
+
+    return out
 
 
 def test_the_commands_the_dashboard_and_the_manual_agree():
@@ -35,7 +49,7 @@ def test_a_name_includes_the_resolution(state, resolution, name):
     assert state_name(state, resolution) == name
 
 
-def test_tables_have_the_names_and_json_those_of_sql(run, client):
+def test_a_terminal_gets_the_names_and_programs_those_of_sql(run, at_terminal, client):
     job_id = client.enqueue_job("orders", singleton_key="a")
     client.enqueue_job("orders", singleton_key="a")
     client.claim_job_batch("w", ["orders"])
@@ -47,10 +61,21 @@ def test_tables_have_the_names_and_json_those_of_sql(run, client):
         ["blocked", "--busy"],
         ["stats", "--keys"],
     ):
-        words = run.out(*command).split()
-        assert "running" in words, command
-        assert "active" not in words, command
+        assert {"running", "active"} & {*at_terminal(*command).split()} == {"running"}, command
+        assert {"running", "active"} & {*run.out(*command).split()} == {"active"}, command
         assert '"active"' in run.out(*command, "--json"), command
+
+
+def test_a_pipe_gets_the_resolution_apart_from_the_state(run, at_terminal, client):
+    parent = client.enqueue_job("orders", singleton_key="a")
+    child = client.enqueue_job("mail", after=[parent])
+    client.delete_job("orders", parent)
+    for command in ["job", "show", parent], ["key", "show", "orders", "a"]:
+        assert {"resolution", "unscheduled", "deleted"} <= {*run.out(*command).split()}
+        assert "cancelled, deleted" in at_terminal(*command)
+        assert "resolution" not in at_terminal(*command)
+    assert f"job {parent} (orders, deleted)" in run.out("job", "show", child)
+    assert f"job {parent} (orders, cancelled, deleted)" in at_terminal("job", "show", child)
 
 
 def test_a_filter_takes_the_name_that_a_table_prints(run, client):
@@ -61,12 +86,14 @@ def test_a_filter_takes_the_name_that_a_table_prints(run, client):
         assert [job["id"] for job in run.json("job", "list", "--state", name)["jobs"]] == found
 
 
-def test_stats_names_its_counts_like_top(run, client):
+def test_stats_names_its_counts_like_top(run, at_terminal, client):
     client.enqueue_batch("mail", range(3))
     client.claim_job_batch("w", ["mail"], batch_size=1)
-    head, row = (line.split() for line in run.out("stats", "mail").splitlines())
+    head, row = (line.split() for line in at_terminal("stats", "mail").splitlines())
     assert head[1:7] == ["ready", "scheduled", "waiting", "running", "retrying", "failed"]
     assert row[1:7] == ["2", "0", "0", "1", "0", "0"]
+    piped = run.out("stats", "mail").split()
+    assert piped[1:7] == ["pending", "scheduled", "waiting", "processing", "retrying", "dlq"]
     [counts] = run.json("stats", "mail")
     assert (counts["pending"], counts["processing"], counts["dlq"]) == (2, 1, 0)
 
