@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import socket
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping
@@ -85,6 +86,9 @@ class Driver:
             pid.result(SECONDS)
         except TimeoutError:
             self.kill()  # else this process waits for it at its end
+            raise
+        except BrokenProcessPool as error:
+            error.add_note(f"The driver did not start:\n{self.log()}")
             raise
 
     def start(self, work: Callable[..., Any], *args: Any, **named: Any) -> Work:
@@ -172,6 +176,11 @@ def _has_port(process: psutil.Process, port: int) -> bool:
     return False
 
 
+def _is_listening(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
 def kill(family: list[psutil.Process]) -> None:
     for process in family:
         with suppress(psutil.NoSuchProcess):  # it may have ended with its parent
@@ -256,6 +265,7 @@ def standalone_cluster(folder: Path, python: str = sys.executable) -> Iterator[s
             size = ("--cores", "1", "--memory", "1g")
             start("worker.Worker", host, *size, "--work-dir", str(folder / host), master)
         try:
+            until(lambda: _is_listening(port))  # a driver gives up on its master within a minute
             yield master
         finally:
             for process in started:
