@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator
 from datetime import timedelta
+from random import SystemRandom
 
 import psycopg
 import pytest
@@ -70,3 +71,10 @@ def closed_sentry_clients(monkeypatch):
             return init(*args, **options)
 
         monkeypatch.setattr(sentry_sdk, "init", replace_client)
+
+
+@pytest.fixture(autouse=True)
+def own_generator_for_span_ids(monkeypatch):
+    """A test's tracer provider outlives it, and would draw its ids from the global generator."""
+    if ids := sys.modules.get("opentelemetry.sdk.trace.id_generator"):
+        monkeypatch.setattr(ids, "random", SystemRandom())
