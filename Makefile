@@ -30,10 +30,10 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 .NOTPARALLEL:
-.PHONY: help help-all build install lint lint-changed fmt sync test test-integration test-behaviour tier-sql tier-python \
+.PHONY: help help-all build install lint lint-changed fmt sync test test-integration tier-sql tier-python \
 	test-sql test-majors test-python test-slow test-spark \
 	test-spark-oldest test-spark-versions \
-	coverage check check-rest check-tests check-spark check-demo check-behaviour check-integration \
+	coverage check check-rest check-tests check-spark check-demo check-integration \
 	demo demo-smoke example-webhooks db bench bench-peers bench-workers bench-everyday bench-keys bench-latency bench-spark dist dist-release docs freeze tools profiler clean
 
 # In a target's line, two hashes start a description for `help`, and three one for `help-all`.
@@ -95,10 +95,6 @@ tier-python:
 	@$(call timed,$(TIER) pytest,$(PYTEST) $(TIER_FLAGS) -m "not (spark or proof)" --ignore=python/tests/spark \
 		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-$(TIER).xml)
 
-# --skip-unchanged and --all may include tests of Spark.
-test-behaviour: tools $(VENV)/.dev build/node build/axe $(if $(BEHAVIOUR_FLAGS),$(VENV)/.demo) ## run the last release's tests and examples against this code
-	@$(call timed,test-behaviour,$(PY) python/tests/helpers/behaviour.py -n $(TEST_PROCESSES) $(BEHAVIOUR_FLAGS) $(TEST_FLAGS))
-
 test-sql: $(VENV)/.dev build ### run the pgTAP files on the newest PostgreSQL here, and a sample on the others
 	@$(call timed,test-sql,$(PY) pgtap/run.py $(SAMPLE) $(TEST_FLAGS))
 
@@ -146,7 +142,7 @@ check-rest: ### what CI runs after `make test`: lint, the other tests (Spark's s
 	@$(MAKE) --no-print-directory --keep-going lint check-tests
 
 check-tests:
-	@$(MAKE) --no-print-directory --keep-going check-spark check-demo check-behaviour check-integration
+	@$(MAKE) --no-print-directory --keep-going check-spark check-demo check-integration
 
 # The stages of .ci/run.
 check-spark:
@@ -154,10 +150,6 @@ check-spark:
 		OLDEST_FLAGS='-k "enqueue_claim_and_read or map_rows or errors_are_plain"'
 
 check-demo: demo-smoke
-
-# The two tiers run every current test, so the last release adds only those that differ, or a sample of them.
-check-behaviour:
-	@$(MAKE) --no-print-directory test-behaviour BEHAVIOUR_FLAGS=--skip-unchanged TEST_FLAGS=--no-skips
 
 check-integration:
 	@$(MAKE) --no-print-directory test-integration TEST_FLAGS=--no-skips

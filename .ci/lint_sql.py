@@ -11,6 +11,7 @@ import argparse
 import re
 import subprocess
 import sys
+from contextlib import suppress
 from importlib.metadata import version
 from pathlib import Path
 
@@ -28,9 +29,11 @@ def git(*arguments: str, good_exits: tuple[int, ...] = (0,)) -> str:
 
 
 def last_release() -> str:
-    source = Path("python/tests/helpers/behaviour.py").read_text("utf-8")
-    [commit] = re.findall(r'(?m)^BASELINE = "(\w+)"$', source)
-    return str(commit)
+    """The commit whose subject is "Release X.Y.Z"; a name that git refuses if there is none."""
+    with suppress(OSError):
+        if commit := git("log", "-1", "--format=%H", "--grep=^Release [0-9][0-9.]*$").strip():
+            return commit
+    return "no release"
 
 
 def has_settings(file: Path, release: str) -> bool:

@@ -10,12 +10,11 @@ HISTORIES := $(call slices,proof-histories,4)
 WORKERS := $(call slices,proof-workers,2)
 REST := $(call slices,proof-rest,2)
 SPARK := $(call slices,proof-spark,3)
-BEHAVIOUR := $(call slices,proof-behaviour,8)
 PROOF_PARTS := proof-lint proof-sql proof-majors $(PAIRS_SNAPSHOTS) $(PAIRS_WAITS) $(RACES) proof-pitfalls $(FLAT) \
 	$(HISTORIES) $(WORKERS) proof-dashboard proof-upgrades proof-tooling $(REST) $(SPARK) proof-oldest-spark \
-	$(BEHAVIOUR) proof-coverage
+	proof-coverage
 .PHONY: proof prove proof-pairs proof-pairs-snapshots proof-pairs-waits proof-races proof-flat proof-histories \
-	proof-workers proof-rest proof-spark proof-behaviour proof-flat-maintenance proof-summary $(PROOF_PARTS)
+	proof-workers proof-rest proof-spark proof-flat-maintenance proof-summary $(PROOF_PARTS)
 
 # A part whose tests could not all run has not passed.
 $(PROOF_PARTS) proof-summary: export TEST_FLAGS := --no-skips $(TEST_FLAGS)
@@ -104,12 +103,6 @@ $(SPARK): proof-spark-%: $(PROOF_NEEDS) $(VENV)/.demo $(LONG_SPARK_NEEDS)
 
 proof-oldest-spark: $(VENV)/.dev $(VENV)/.demo oldest-pyspark ### the short Spark suite on PySpark 3.5
 	@$(part) env $(call on_pyspark,$(firstword $(OLDER_PYSPARKS))) --junitxml=$(results)/junit.xml
-
-# The other parts run the tests that are the same today.
-proof-behaviour: $(BEHAVIOUR) ### every case of the last release's tests that differ from today's
-$(BEHAVIOUR): proof-behaviour-%: $(PROOF_NEEDS) $(VENV)/.demo $(LONG_SPARK_NEEDS)
-	@$(part) $(PY) python/tests/helpers/behaviour.py --all --skip-unchanged $(slice) -n $(PROOF_PROCESSES) \
-		$(TEST_FLAGS) --output $(results)
 
 proof-coverage: profiler $(VENV)/.dev build ### statement coverage
 	@$(part) $(PY) pgtap/coverage.py

@@ -51,7 +51,7 @@ def unused(entries: list[str], names: list[str]) -> list[str]:
 
 
 def longest_first(root: Path) -> Callable[[str], int]:
-    """A sort key for names of files. An older release's tree has no list, and keeps its order."""
+    """A sort key for names of files. A tree without the list keeps its order."""
     file = root / "python/tests/longest_files.txt"
     ranks = {name: rank for rank, name in enumerate(read(file) if file.exists() else ())}
     return lambda name: ranks.get(name, len(ranks))

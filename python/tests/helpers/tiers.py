@@ -24,7 +24,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "slow: run by make test-integration, not by make test")
-    file = config.rootpath / "python/tests/slow_tests.txt"  # an older release's tree has none
+    file = config.rootpath / "python/tests/slow_tests.txt"  # pytester's tree has none
     config.stash[LISTED] = set(file.read_text("utf-8").splitlines() if file.exists() else ())
     file = config.rootpath / PROOF_TESTS
     config.stash[FOR_PROOF] = path_list.read(file) if file.exists() else []

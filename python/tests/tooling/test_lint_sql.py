@@ -6,12 +6,13 @@ from importlib.metadata import version
 from pathlib import Path
 from types import SimpleNamespace
 
-import behaviour
 import pytest
+
+from pgbaton import _assemble
 
 pytestmark = pytest.mark.slow
 
-script = SimpleNamespace(**runpy.run_path(str(behaviour.ROOT / ".ci/lint_sql.py")))
+script = SimpleNamespace(**runpy.run_path(str(_assemble.source_root() / ".ci/lint_sql.py")))
 GOOD, BAD = "select 1;\n", "select   1;\n"
 
 
@@ -21,10 +22,10 @@ def write(files):
         Path(name).write_text(text)
 
 
-def commit(files):
+def commit(files, subject="Test"):
     write(files)
     script.git("add", ".")
-    script.git("-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", "Test")
+    script.git("-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", subject)
     return script.git("rev-parse", "HEAD").strip()
 
 
@@ -75,7 +76,7 @@ def test_another_version_or_folder_lints_everything(release):
 
 
 def test_without_the_history_everything_is_linted(release):
-    assert script.paths_to_lint(["sql"], behaviour.BASELINE) == ["sql"]
+    assert script.paths_to_lint(["sql"], script.last_release()) == ["sql"]
     shutil.rmtree(".git")
     assert script.paths_to_lint(["sql"], release) == ["sql"]
 
@@ -90,6 +91,7 @@ def test_a_mistake_fails_unless_its_file_is_ignored(release, capsys):
     assert "old.sql" not in output
 
 
-def test_the_release_is_that_of_the_behaviour_check(monkeypatch):
-    monkeypatch.chdir(behaviour.ROOT)
-    assert script.last_release() == behaviour.BASELINE
+def test_the_last_release_is_found_by_its_subject(release):
+    released = commit({"sql/a.sql": BAD}, "Release 1.2.0")
+    commit({"sql/b.sql": BAD}, "Release 1.2.0 from its locks")
+    assert script.last_release() == released

@@ -1,11 +1,13 @@
 """Every test is in exactly one tier, and the fast tier notices an unused command or route."""
 
-import behaviour
+import re
+
 import path_list
 import pytest
 import usage
 
 import pgbaton.cli  # noqa: F401 - pytester would unload it after an inner run
+from pgbaton import _assemble
 
 
 @pytest.fixture(autouse=True)
@@ -51,8 +53,13 @@ def test_an_entry_needs_a_reason(tmp_path):
 @pytest.mark.parametrize("name", ["longest_files.txt", "proof_tests.txt"])
 def test_each_entry_names_a_test(name):
     """A renamed test would otherwise leave CI's sample without a word."""
-    tests = [test for own in behaviour.tests_by_file(behaviour.ROOT).values() for test in own]
-    assert path_list.unused(path_list.read(behaviour.TESTS / name), tests) == []
+    root = _assemble.source_root()
+    tests = [file.relative_to(root).as_posix() for file in root.glob("pgtap/**/*.pg")] + [
+        f"{file.relative_to(root).as_posix()}::{test}"
+        for file in root.glob("python/tests/**/test_*.py")
+        for test in re.findall(r"(?m)^(?:async )?def (test_\w+)", file.read_text("utf-8"))
+    ]
+    assert path_list.unused(path_list.read(root / "python/tests" / name), tests) == []
 
 
 def test_a_call_counts_only_for_its_own_command_or_route():

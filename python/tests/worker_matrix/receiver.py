@@ -133,5 +133,5 @@ def as_seen(job, now: float) -> Job:
         lease=(job.lease_until - job.claimed_at).total_seconds(),
         run_at=job.run_at and job.run_at.timestamp(),
         age=now - job.created_at.timestamp(),
-        tenant=getattr(job, "tenant", None),  # earlier releases have none
+        tenant=job.tenant,
     )
