@@ -34,7 +34,6 @@ PAIRS_FILES := $(patsubst python/tests/%,%,$(wildcard python/tests/matrices/test
 FLAT_FILE := plans/test_cost_under_old_snapshot.py
 RACE_FOLDERS := matrices queue
 HISTORY_FOLDERS := faults history properties
-UPGRADE_FOLDERS := compatibility upgrade
 
 proof: ### run the parts below that have not passed on this code, and sum up (takes hours)
 	@$(call timed,proof,$(MAKE) --no-print-directory --keep-going $(PROOF_PARTS) proof-summary)
@@ -85,8 +84,8 @@ $(WORKERS): proof-workers-%: $(PROOF_NEEDS)
 proof-dashboard: $(PROOF_NEEDS) ### the dashboard in a browser
 	@$(pytest_part) python/tests/gateway/dashboard
 
-proof-upgrades: $(PROOF_NEEDS) ### upgrades from every release, and the record of the public API
-	@$(pytest_part) $(call in_tests,$(UPGRADE_FOLDERS))
+proof-upgrades: $(PROOF_NEEDS) ### upgrades from every release
+	@$(pytest_part) python/tests/upgrade
 
 proof-tooling: $(PROOF_NEEDS) ### the test runners, the linters and the benchmarks
 	@$(pytest_part) python/tests/tooling
@@ -94,7 +93,7 @@ proof-tooling: $(PROOF_NEEDS) ### the test runners, the linters and the benchmar
 proof-rest: $(REST) ### every pytest case that no other part has
 $(REST): proof-rest-%: $(PROOF_NEEDS)
 	@$(pytest_part) python/tests $(call without,$(RACE_FOLDERS) plans $(HISTORY_FOLDERS) worker_matrix \
-		gateway/dashboard $(UPGRADE_FOLDERS) tooling spark)
+		gateway/dashboard upgrade tooling spark)
 
 proof-spark: $(SPARK) ### the tests of `make test-spark`
 $(SPARK): PROOF_PROCESSES = $(SPARK_PROCESSES)

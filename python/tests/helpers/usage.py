@@ -15,26 +15,32 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from compatibility.record import RECORDED, loads
 
 # Needs Spark; `make demo-smoke` and spark/test_demo.py run it.
 EXEMPT = {"pgbaton demo"}
 
 
 def commands() -> set[str]:
-    """The recorded commands, without the groups that only hold subcommands."""
-    names = loads((RECORDED / "cli.txt").read_text("utf-8")).keys() - {"environment"}
-    return {name for name in names if not any(other.startswith(f"{name} ") for other in names)}
+    """The commands, without the groups that only hold subcommands."""
+    import typer.main
+
+    from pgbaton.cli import app
+
+    def leaves(name: str, command: Any) -> set[str]:
+        below = getattr(command, "commands", {})
+        return {leaf for sub in below for leaf in leaves(f"{name} {sub}", below[sub])} or {name}
+
+    return leaves("pgbaton", typer.main.get_command(app)) | {"manage.py pgbaton_worker"}
 
 
 def routes() -> set[str]:
-    """Each recorded route with each of its methods. Starlette derives HEAD from GET."""
+    """Each route with each of its methods. Starlette derives HEAD from GET."""
+    from pgbaton.http import Settings, gateway
+
     return {
-        f"{method.name} {entry.removeprefix('route ')}"
-        for entry, methods in loads((RECORDED / "http.txt").read_text("utf-8")).items()
-        if entry.startswith("route ")
-        for method in methods
-        if method.name != "HEAD"
+        f"{method} {re.sub(r'{.*?}', '{}', route.path)}"
+        for route in gateway(Settings("")).routes
+        for method in route.methods - {"HEAD"}
     }
 
 

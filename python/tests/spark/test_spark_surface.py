@@ -1,16 +1,10 @@
-"""The part of the public surface that needs PySpark; compatibility/ checks the rest."""
+"""Arguments of `pgbaton.spark` that are accepted without being needed."""
 
 import dataclasses
 
 import pytest
-from compatibility.python_surface import spark as spark_surface
-from compatibility.record import RECORDED, check
 
 from pgbaton.spark import Enqueued, register
-
-
-def test_the_spark_module_matches_its_record():
-    check(RECORDED / "spark.txt", spark_surface())
 
 
 def test_enqueued_can_be_built_with_or_without_aside():

@@ -54,7 +54,7 @@ def starts_of_cafe(conn, claims):
     return sum(conn.execute(BACKLOG).fetchone() == ("coffee",) for _ in range(claims))
 
 
-@routes("0.4.0 plain")
+@routes(f"{frozen.LAST} plain")
 @pytest.mark.timeout(300)
 def test_tenants_keep_their_limits_and_pauses_and_get_equal_shares(route, tmp_path):
     dsn, package = route.install(route.old, "tenants"), frozen.unpack(route.old, tmp_path)

@@ -34,7 +34,7 @@ OUT_OF_ORDER = """
 """
 
 
-@routes("0.5.0 plain")
+@routes(f"{frozen.LAST} plain")
 @pytest.mark.timeout(300)
 def test_old_and_new_workers_run_each_job_once_and_in_order(route, tmp_path):
     dsn, package = route.install(route.old, "mixed"), frozen.unpack(route.old, tmp_path)

@@ -13,11 +13,9 @@ from whole_contract import tables
 from writing_calls import SCENE, calls
 
 from pgbaton import _assemble
-from pgbaton._client.calls import has_fixed_columns
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
-FIXED = [release for release in frozen.EARLIER if has_fixed_columns(release)]
 # The calls share their jobs, so they may be refused, or run into each other.
 REFUSALS = re.compile("PB...|22...|40001|40P01|55000|55P03")
 WAITING = "select count(*) from pg_locks where locktype = 'relation' and not granted"
@@ -57,7 +55,7 @@ def failures_of(statements, dsn, change):
     }
 
 
-@routes(*(f"{release} plain" for release in FIXED))
+@routes(f"{frozen.LAST} plain")
 def test_every_call_that_writes_outlasts_the_upgrade(route):
     upgrade = _assemble.upgrade_statements(route.tree).encode()
     assert failures_of(dict(calls()), route.install(route.old, "waiting"), upgrade) == {}

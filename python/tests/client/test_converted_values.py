@@ -1,4 +1,4 @@
-"""Values that earlier versions accepted. The recorded signatures do not cover them."""
+"""Values that are converted instead of refused, such as a number as a key."""
 
 import hashlib
 import json

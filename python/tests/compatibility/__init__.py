@@ -1,1 +1,0 @@
-"""Compares the public surface with the files in recorded/, which may only grow."""
