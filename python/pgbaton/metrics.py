@@ -52,8 +52,6 @@ STATUS = {"ok": 0, "warn": 1, "bad": 2}
 LIVE_STATES = ("pending", "scheduled", "waiting", "processing", "retrying", "recovered")
 FINAL_STATES = ("completed", "failed", "stopped", "unscheduled", "unknown_stopped")
 MOST_RUNNABLE = 100_000
-UNAVAILABLE = (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege)
-"""Raised by an older database, or for a role with grants of its own."""
 
 TypeLabels: TypeAlias = tuple[str, str]
 TypeGroups: TypeAlias = dict[TypeLabels, list[JobTypeStats]]
@@ -86,8 +84,8 @@ class Reading:
 
 @contextmanager
 def if_available(client: Client) -> Iterator[None]:
-    """Skips a call that is unavailable. A savepoint keeps the caller's transaction usable."""
-    with suppress(*UNAVAILABLE), ExitStack() as stack:
+    """Skips what the role may not call. A savepoint keeps the caller's transaction usable."""
+    with suppress(psycopg.errors.InsufficientPrivilege), ExitStack() as stack:
         if isinstance(client._pool, BorrowedConnection):
             with client._pool.connection() as connection:
                 stack.enter_context(connection.transaction())

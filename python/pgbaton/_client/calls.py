@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from functools import cached_property, lru_cache
 from struct import Struct
 from typing import Any
-from weakref import WeakKeyDictionary
+from weakref import WeakSet
 
 from psycopg.abc import Buffer
 from psycopg.adapt import AdaptersMap, Dumper, Loader, PyFormat
@@ -21,7 +21,7 @@ from psycopg.pq import Format
 from psycopg.pq.abc import PGresult
 
 from pgbaton import install
-from pgbaton._assemble import number, precedence
+from pgbaton._assemble import precedence
 from pgbaton._serde import jsonb
 from pgbaton._serde.arguments import Argument, JsonList
 from pgbaton._serde.json_text import JsonText
@@ -31,14 +31,9 @@ from pgbaton.models import UnreadableJson
 Rows = list[tuple[Any, ...]]
 Required = Mapping[str, Argument]
 
-OLDEST_SUPPORTED = "0.2.0"
-"""Clients accept this database, its development builds and all later ones, which only add."""
 
-FIXED_COLUMNS_SINCE = "0.5.0"
-"""From this database on, no upgrade changes the columns of a result."""
-
-VERSIONS: WeakKeyDictionary[object, str] = WeakKeyDictionary()
-"""The version found over each driver connection, so that a new client need not ask again."""
+CHECKED: WeakSet[object] = WeakSet()
+"""The driver connections whose database is recent enough, so that a new client need not ask."""
 
 
 class JsonbLoader(Loader):
@@ -141,24 +136,9 @@ def statement(function: str, parameters: tuple[str, ...]) -> bytes:
 
 
 def check_version(theirs: str) -> None:
-    """Raises IncompatibleServer unless this package works with that version of pgbaton."""
-    if number(theirs) < number(OLDEST_SUPPORTED):
+    """Raises IncompatibleServer if the database is older than this package."""
+    if precedence(theirs) < precedence(install.version()):
         raise IncompatibleServer(
-            f"the database has pgbaton {theirs}, which this package, {install.version()},"
-            " does not work with: run `pgbaton upgrade` first"
-        )
-
-
-@lru_cache
-def has_fixed_columns(theirs: str) -> bool:
-    """Whether a statement that was prepared on that version stays valid after an upgrade."""
-    return precedence(theirs) >= precedence(FIXED_COLUMNS_SINCE)
-
-
-def require_version(theirs: str, oldest: str) -> None:
-    """Raises IncompatibleServer if the database is older than a call needs."""
-    if precedence(theirs) < precedence(oldest):
-        raise IncompatibleServer(
-            f"the database has pgbaton {theirs}, and this client needs {oldest} or later:"
-            " run `pgbaton upgrade` first"
+            f"the database has pgbaton {theirs}, which is older than this package,"
+            f" {install.version()}: run `pgbaton upgrade` first"
         )

@@ -21,11 +21,11 @@ def warning(queue: str) -> str:
 
 
 def are_ignored(connection: psycopg.Connection[Any], queue: str) -> bool:
-    """False if the database cannot tell, as before an upgrade. A transaction stays usable."""
+    """False if the role may not ask. A transaction stays usable."""
     try:
         with connection.transaction():
             [(answer,)] = connection.execute("select pgbaton.ignores_keys(%s)", [queue])
-    except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
+    except psycopg.errors.InsufficientPrivilege:
         return False
     return bool(answer)
 

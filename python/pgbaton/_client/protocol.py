@@ -9,7 +9,6 @@ from datetime import datetime, timedelta
 from functools import cached_property, lru_cache
 from typing import Any, TypeAlias
 
-from pgbaton._connection.idle import LOCKED_POLL
 from pgbaton._serde.arguments import (
     Json,
     check_boolean,
@@ -181,8 +180,8 @@ def exchange(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> Exchang
                 reported.append(report if headers is None else _with_deadline(report, headers))
             case "next":
                 if wait := row[at["wait"]]:
-                    reason = _wait_reason(wait, row[at["headers"]])
-                    is_registered = "registered" in (row[at["headers"]] or ())
+                    headers = _values(row[at["headers"]])
+                    reason, is_registered = headers["wait_reason"], "registered" in headers
             case "refused":
                 refused[row[at["id"]], row[at["lease_token"]]] = read_report(row)
             case "lease":
@@ -201,12 +200,6 @@ def exchange(columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> Exchang
         reason,
         is_registered,
     )
-
-
-def _wait_reason(wait: timedelta, headers: dict[str, str] | str | None) -> str | None:
-    if headers is None:  # a database that is not upgraded yet says it only by this wait
-        return "busy" if wait.total_seconds() == LOCKED_POLL else "idle"
-    return _values(headers).get("wait_reason")
 
 
 def _with_deadline(report: ReportedJob, headers: dict[str, str] | str) -> ReportedJob:

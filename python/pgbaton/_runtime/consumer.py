@@ -8,7 +8,6 @@ from typing import Any
 
 import psycopg
 
-from pgbaton._client.calls import require_version
 from pgbaton._runtime import timing
 from pgbaton._runtime.background.health import Health
 from pgbaton._runtime.background.heartbeat import Heartbeat
@@ -22,10 +21,6 @@ from pgbaton._runtime.execution.pace import Pace
 from pgbaton._runtime.reporting.failures import FailureHooks, LeaseFailures
 from pgbaton._runtime.reporting.reporter import Reporter
 from pgbaton._runtime.shared.context import Context
-from pgbaton._runtime.shared.version import VersionWatch
-
-OLDEST_DATABASE = "0.3.1.dev7"
-"""The first version with all the arguments that a worker needs."""
 
 
 class Consumer:
@@ -46,8 +41,6 @@ class Consumer:
         handled = Subscriptions(context, can_start=lambda _: True).of_queues(queues)
         self.heartbeat = Heartbeat(context, handled)
         self.lease_failures = LeaseFailures(context, queues, self.failure_hooks)
-        observers = (self.waiter, self.reporter, self.lease_failures)
-        self.version = VersionWatch(context.database, [part.note_version for part in observers])
         self._fetching: asyncio.Task[None] | None = None
         self._may_be_listed = False
 
@@ -59,10 +52,7 @@ class Consumer:
         return Health(is_live, is_live and is_claiming and context.database.is_responsive)
 
     async def connect(self) -> None:
-        """Checks the database and registers with it. Safe to repeat."""
-        version = await self.context.database.client.version()
-        require_version(version, OLDEST_DATABASE)
-        self.version.note(version)
+        """Registers with the database, whose version the first call checks. Safe to repeat."""
         self._may_be_listed = True  # also if the call is cancelled
         try:
             await self.heartbeat.send()
@@ -86,7 +76,6 @@ class Consumer:
             self.renewer,
             self.waiter,
             self.pace,
-            self.version,
             self.heartbeat.claimed.set,
         )
         self._fetching = context.spawn(fetcher.serve())

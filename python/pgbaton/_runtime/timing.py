@@ -95,10 +95,8 @@ RETRY_AFTER_LOG_INTERVAL = 60.0
 
 # Connections
 
-UPGRADE_POLL = 10.0
-"""The least between two looks at the version of an older database, which only outcomes cause."""
 REFUSAL_MEMORY = 600.0
-"""What the database has refused for its age or the role's rights is not tried for this long."""
+"""What the database has refused to the role is not tried for this long."""
 SLOW_CALL = 5.0
 """A worker is not ready after this long without an answer, since it cannot claim meanwhile."""
 ANSWER_MARGIN = 2.0

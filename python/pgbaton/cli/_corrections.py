@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from textwrap import indent
 
-import psycopg
-
 from pgbaton._serde.json_text import pretty, write
 from pgbaton._util.text import printable, printable_json, suggested
-from pgbaton.cli._errors import fail, warnings_shown
+from pgbaton.cli._errors import warnings_shown
 from pgbaton.cli._io import client_of, print_done
 from pgbaton.cli._payload import read_json
 from pgbaton.cli._text import when
@@ -21,10 +19,7 @@ def retry_corrected(
     """`payload` is JSON, @file, or - for stdin."""
     body = read_json(payload)
     with warnings_shown(), client_of(dsn) as client:
-        try:
-            client.retry_with_payload(client.get_job(job).queue, job, body, reason, resume)
-        except psycopg.errors.UndefinedFunction:
-            fail("the database is too old for this correction", "Run `pgbaton upgrade`.")
+        client.retry_with_payload(client.get_job(job).queue, job, body, reason, resume)
     print_done(
         {"retried": 1},
         f"retried job {job} with the new payload;"

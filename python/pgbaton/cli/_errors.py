@@ -87,10 +87,8 @@ def hint_at_database(dsn: object) -> Iterator[None]:
 
 
 def if_available() -> suppress:
-    """Skips a part of the output whose function the database lacks, or the role may not call."""
-    return suppress(
-        NotPermitted, psycopg.errors.InsufficientPrivilege, psycopg.errors.UndefinedFunction
-    )
+    """Skips a part of the output whose function the role may not call."""
+    return suppress(NotPermitted, psycopg.errors.InsufficientPrivilege)
 
 
 def fail(message: str, hint: str | None = None, code: int = FAILED) -> NoReturn:

@@ -15,7 +15,7 @@ from pgbaton._serde.json_text import JsonText, pretty
 from pgbaton._util.text import plain
 from pgbaton.errors import InvalidState, UnknownJob
 from pgbaton.http._events import Events
-from pgbaton.http._insights import attempts_of, causes_of, job_rows
+from pgbaton.http._insights import causes_of, job_rows
 from pgbaton.http._responses import answer, job_id, number
 from pgbaton.http._rights import rights_of
 from pgbaton.http._routes import Route
@@ -49,18 +49,16 @@ async def job(request: Request) -> Response:
     wanted = job_id(request.path_params["id"])
     client = state_of(request).client
     info = await client.get_job(wanted)
-    attempts = await attempts_of(client, wanted, MAX_ATTEMPTS)
+    attempts = await client.job_attempts(wanted, MAX_ATTEMPTS, True)
     dependencies = await client.job_dependencies(wanted, MAX_DEPENDENCIES)
     related = {other for edge in dependencies for other in (edge.job_id, edge.waits_for)}
     types = await client.list_jobs(sorted(related)) if related else []
     deadlines = (await rows_or_error(client.job_deadlines([wanted]))).get("rows")
     changes = (await rows_or_error(client.payload_changes(wanted))).get("rows", [])
-    why: str | None = None
     causes: list[Any] | None = None
     policy: str | None = None
     failed_at: datetime | None = None
     try:
-        why = await client.why_not_running(wanted)
         causes = await causes_of(client, wanted)
         policy = next((q.policy for q in await client.list_queues() if q.queue == info.queue), None)
         if info.state == JobState.FAILED and info.finished_at is None:
@@ -72,7 +70,6 @@ async def job(request: Request) -> Response:
     return answer(
         {
             "job": shown(info),
-            "why": why,
             "causes": causes,
             "policy": policy,
             "failed_at": plain(failed_at),

@@ -9,7 +9,6 @@ from dataclasses import replace
 from typing import Any, TypeAlias
 
 from pgbaton._client.aio.client import AsyncClient
-from pgbaton._client.failing import failing_queues
 from pgbaton.models import Finding
 
 USUAL_GAP = 30
@@ -18,8 +17,6 @@ LEAST_GAP = 5
 """The same, once the live data shows a change."""
 MAX_INTERVAL = 2.0
 """Seconds. A longer refresh interval does not widen the gaps."""
-UNAVAILABLE = ("42883", "42501")
-"""An older database lacks the function, and a role may lack the privilege."""
 
 Read: TypeAlias = Callable[[Awaitable[list[Any]]], Awaitable[dict[str, Any]]]
 """Returns the rows of a call, or its error."""
@@ -59,35 +56,11 @@ class Findings:
         if "rows" in found:
             return {"rows": [parsed(row) for row in found["rows"]]}
         checks = [
-            as_finding(c.check_name, None, c.detail, "critical" if c.status == "bad" else "warning")
+            as_finding(c.check_name, c.detail, "critical" if c.status == "bad" else "warning")
             for c in health.get("rows", ())
             if c.status != "ok"
         ]
-        if found.get("code") not in UNAVAILABLE:
-            return {"rows": checks, "error": found["error"]}
-        return {"rows": checks + await self._sentences()}
-
-    async def _sentences(self) -> list[Finding]:
-        """What the older functions say, in their own words."""
-        outliers, causes, notes = [
-            (await self._read(call())).get("rows", [])
-            for call in (
-                self._client.outliers,
-                self._client.retry_causes,
-                self._client.health_notes,
-            )
-        ]
-        return [
-            *(as_finding(row.kind, row.queue, row.detail) for row in outliers),
-            *(as_finding(row.hold, row.queue, f"{row.queue}: {row.detail}") for row in notes),
-            *(
-                replace(
-                    as_finding("retries", q.queue, f"{q.queue}: jobs are being retried"),
-                    error=q.error,
-                )
-                for q in failing_queues(causes)
-            ),
-        ]
+        return {"rows": checks, "error": found["error"]}
 
 
 def signs_of(snapshot: dict[str, Any]) -> object:
@@ -112,12 +85,12 @@ def parsed(row: Finding) -> Finding:
     )
 
 
-def as_finding(kind: str, queue: str | None, text: str, severity: str = "warning") -> Finding:
+def as_finding(kind: str, text: str, severity: str) -> Finding:
     return Finding(
         kind=kind,
         severity=severity,
         is_alert=False,
-        queue=queue,
+        queue=None,
         subject={},
         since=None,
         headline=text,

@@ -22,7 +22,6 @@ from pgbaton.http._responses import answer, number, queue_of
 from pgbaton.http._routes import Route
 from pgbaton.http._state import state_of
 from pgbaton.http._watch import for_browser, rows_or_error
-from pgbaton.models import JobAttempt
 
 MAX_ATTEMPTS = 20
 MAX_CAUSES = 50
@@ -54,19 +53,11 @@ async def job_rows(client: AsyncClient, job_ids: Sequence[int]) -> list[dict[str
     return [for_browser(row) | {"preview": previews.get(row.id)} for row in rows]
 
 
-async def attempts_of(client: AsyncClient, job_id: int, limit: int) -> list[JobAttempt]:
-    """With the details of lost attempts, once the database is upgraded."""
-    try:
-        return await client.job_attempts(job_id, limit, with_lost=True)
-    except psycopg.errors.UndefinedFunction:
-        return await client.job_attempts(job_id, limit)
-
-
 async def causes_of(client: AsyncClient, job_id: int) -> list[Any] | None:
-    """Why a job waits; None if the database is older, the role may not ask or the job is gone."""
+    """Why a job waits; None if the role may not ask or the job is gone."""
     try:
         causes = await client.wait_causes(job_id)
-    except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege, UnknownJob):
+    except (psycopg.errors.InsufficientPrivilege, UnknownJob):
         return None
     return [
         for_browser(
@@ -90,11 +81,11 @@ async def key(request: Request) -> Response:
         number(request, "limit", 20, 1, 1000),
     )
     holder = [] if info.holder_id is None else await job_rows(client, [info.holder_id])
-    attempts = await attempts_of(client, int(holder[0]["id"]), MAX_ATTEMPTS) if holder else []
+    attempts = await client.job_attempts(int(holder[0]["id"]), MAX_ATTEMPTS, True) if holder else []
     first = [info.holder_id] if info.holder_id is not None else info.waiting_ids[:1]
     causes = await causes_of(client, first[0]) if first else None
     locked = None
-    with suppress(psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
+    with suppress(psycopg.errors.InsufficientPrivilege):
         locked = await client.why_key_locked(info.queue, info.singleton_key)
     return answer(
         {
@@ -137,11 +128,11 @@ async def overview(request: Request) -> Response:
 
 
 async def _tenants(client: AsyncClient, queue: str, after: str | None) -> dict[str, Any] | None:
-    """One page; None if the database cannot tell, as before an upgrade."""
+    """One page; None if the role may not ask."""
     try:
         mode = await client.get_tenant_mode(queue)
         rows = await client.list_tenants(queue, after, MAX_TENANTS + 1) if mode.has_tenants else []
-    except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
+    except psycopg.errors.InsufficientPrivilege:
         return None
     page = rows[:MAX_TENANTS]
     failures = (await rows_or_error(failures_of(client, queue, page, after))).get("rows")

@@ -11,14 +11,10 @@ import psycopg
 from psycopg import pq
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
-from pgbaton._client.calls import require_version
 from pgbaton._connection import dsn as _dsn
 from pgbaton._connection.loss import LOST, is_connection_lost
 from pgbaton.client import Client
 
-HAS_DEADLINES = "0.5.1.dev7"
-HAS_PROGRESS = "0.2.1.dev6"
-"""The first version with the functions that process, claim, wait and outcomes call."""
 # What libpq and the JDBC driver both know, by the driver's name.
 JDBC_NAMES = {
     "application_name": "ApplicationName",
@@ -66,13 +62,13 @@ class Target:
     password_source: Mapping[str, str] | None = None  # None if the password was given
 
     @classmethod
-    def resolve(cls, dsn: str, password: str | None = None, oldest: str = "0.0.0") -> Target:
-        """Raises IncompatibleServer if the database has no pgbaton, or one before `oldest`."""
+    def resolve(cls, dsn: str, password: str | None = None) -> Target:
+        """Raises IncompatibleServer if the database has no pgbaton, or an older one."""
         dsn = _dsn.resolve(dsn)
         conninfo = make_conninfo(dsn, password=password) if password else dsn
         with connected(conninfo) as connection:
             info = connection.info
-            require_version(Client(connection=connection).version(), oldest)
+            Client(connection=connection).version()
             # From the environment only what matters: libpq lists a dozen more.
             found = {k: v for k, v in info.get_parameters().items() if k in JDBC_NAMES | SECURITY}
             given = {**found, **conninfo_to_dict(dsn)}

@@ -10,17 +10,16 @@ from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from psycopg import errors, sql
+from psycopg import sql
 from psycopg.rows import class_row, dict_row
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
 from pyspark.sql.types import DataType, StructType
 
 from pgbaton._util.safe_log import SafeLog
-from pgbaton.errors import IncompatibleServer
 from pgbaton.models import JobProgress
 from pgbaton.spark import _databases
-from pgbaton.spark._dsn import HAS_PROGRESS, Target
+from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import plain_errors
 from pgbaton.spark._field_names import renamer
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, IdRange, check_partitions
@@ -244,7 +243,7 @@ def _kinds(spark: SparkSession, **schemas: str | DataType | None) -> dict[str, D
 
 
 def _targets(dsn: str | Sequence[str]) -> list[Target]:
-    return [Target.resolve(each, oldest=HAS_PROGRESS) for each in _databases.listed(dsn)]
+    return [Target.resolve(each) for each in _databases.listed(dsn)]
 
 
 def _outcomes(
@@ -261,23 +260,11 @@ def _outcomes(
             partial(_read_outcomes, target, run_id, ranges, are_duplicates, schema, kinds), schema
         )
 
-    if "tenant" in schema.names:
-        _require_tenant_column(target)
     own = read(_ranges(target, run_id, partitions), are_duplicates=False)
     if not include_duplicates:
         return own
     earlier = read([ALL_IDS], are_duplicates=True).withColumn("is_duplicate", F.lit(True))
     return own.withColumn("is_duplicate", F.lit(False)).union(earlier)
-
-
-def _require_tenant_column(target: Target) -> None:
-    try:
-        with target.connect() as connection:
-            connection.execute("select (null::pgbaton.run_outcome).tenant")
-    except errors.UndefinedColumn:
-        raise IncompatibleServer(
-            "this database is too old for include_tenant: run `pgbaton upgrade` first"
-        ) from None
 
 
 def _wait_for(

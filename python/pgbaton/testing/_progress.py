@@ -6,22 +6,14 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import Future
 
 from pgbaton._runtime.jobs.link import Link, answered
-from pgbaton.errors import IncompatibleServer
 from pgbaton.models import ClaimedJob, Progress
 from pgbaton.testing._target import Target
-
-IS_AVAILABLE = """
-    select has_function_privilege(
-        to_regprocedure('pgbaton.last_progress(bigint,bigint)'), 'execute'
-    )
-"""
 
 
 class StoredProgress(Link):
     """Reads ahead, since a handler's thread may be unable to use the test's connection."""
 
     def __init__(self, target: Target, stop_when: Callable[[], bool] | None = None) -> None:
-        self.is_available: bool | None = None
         self._target = target
         self._found: dict[int, Progress] = {}
         self._stop_when = stop_when
@@ -32,16 +24,7 @@ class StoredProgress(Link):
 
     async def load(self, jobs: Iterable[ClaimedJob]) -> None:
         for job in jobs:
-            if self.is_available is None:
-                self.is_available = bool((await self._target.rows(IS_AVAILABLE))[0][0])
-            if self.is_available:
-                self._found[job.id] = await self._target.call(
-                    "last_progress", job.id, job.lease_token
-                )
+            self._found[job.id] = await self._target.call("last_progress", job.id, job.lease_token)
 
     def read_progress(self, job: ClaimedJob) -> Future[Progress]:
-        if not self.is_available:
-            raise IncompatibleServer(
-                "last_progress is missing or not granted: run `pgbaton upgrade`"
-            )
         return answered(self._found[job.id])

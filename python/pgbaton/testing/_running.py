@@ -30,7 +30,6 @@ from pgbaton._runtime.reporting.reporter import REFUSALS
 from pgbaton._runtime.reporting.translation import (
     count_of,
     failure_instead,
-    for_older_database,
     incident_of,
     incident_of_expired,
     report_of,
@@ -256,8 +255,6 @@ class Running:
     async def _report(self, outcomes: dict[Run, Outcome]) -> list[ReportedJob]:
         stacks, announces = self._settings.keep_stacks, bool(self._hooks.on_retry_expired)
         reports = [report_of(*one, stacks, announces) for one in outcomes.items()]
-        if not self._progress.is_available:
-            reports = list(map(for_older_database, reports))
         async with self._target.savepoint():
             exchange: Exchange = await self._target.call("report_and_claim", reports)
         return exchange.reported
@@ -291,7 +288,6 @@ class Running:
         return failure if isinstance(outcome, Failed) else None
 
     async def _notify_of_expired(self) -> None:
-        """Asks only for a hook, since the database may be too old for the call."""
         hooks = self._hooks
         for queue in self._handlers.queues if hooks.on_retry_expired or hooks.after_expiry else ():
             wanted = [queue], self._handlers.job_types(queue), self._settings.tags

@@ -109,20 +109,9 @@ def test_audit_shows_each_changed_setting(run, client):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("hide", "restore"),
-    [
-        (
-            "alter function pgbaton.{0} rename to hidden_{0}",
-            "alter function pgbaton.hidden_{0} rename to {0}",
-        ),
-        (
-            "revoke execute on function pgbaton.{0} from pgbaton_monitor",
-            "grant execute on function pgbaton.{0} to pgbaton_monitor",
-        ),
-    ],
-)
-def test_commands_work_without_the_optional_functions(run, client, dsn, warm, hide, restore):
+def test_commands_work_without_the_optional_functions(run, client, dsn, warm):
+    hide = "revoke execute on function pgbaton.{0} from pgbaton_monitor"
+    restore = "grant execute on function pgbaton.{0} to pgbaton_monitor"
     job = fail_one(client)
     monitor = make_conninfo(dsn, options="-c role=pgbaton_monitor")
     expected = {

@@ -50,9 +50,12 @@ def test_a_timeout_omits_the_series_and_is_not_repeated_at_once():
     assert client.job_type_stats.call_count == 1
 
 
-def test_a_missing_function_does_not_abort_the_callers_transaction(client, dsn):
+def test_a_refused_function_does_not_abort_the_callers_transaction(client, dsn):
     with psycopg.connect(dsn) as conn:
-        conn.execute("drop function pgbaton.ready_waits, pgbaton.job_type_stats")
+        conn.execute(
+            "revoke execute on function pgbaton.ready_waits, pgbaton.job_type_stats"
+            " from pgbaton_monitor; set local role pgbaton_monitor"
+        )
         try:
             reading = Collector(Client(connection=conn)).read()
         finally:

@@ -55,7 +55,7 @@ def test_a_writer_asks_once_and_survives_a_refusal(client, dsn, caplog, monkeypa
     with psycopg.connect(dsn) as conn, conn.transaction(force_rollback=True):
         for queue in ("mail", "orders", "mail"):
             ignored_keys.warn_once(conn, queue, logging.getLogger("pgbaton.spark"))
-        conn.execute("drop function pgbaton.ignores_keys")
+        conn.execute("set local role pg_monitor")
         assert not ignored_keys.are_ignored(conn, "mail")
         assert conn.execute("select 1").fetchone() == (1,)
     assert caplog.messages == [ignored_keys.warning("mail")]

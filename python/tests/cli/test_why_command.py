@@ -67,15 +67,6 @@ def test_json_has_the_rows_only_on_request(run, client):
     assert cause["arguments"] == {"queue": "orders", "job_id": job}
 
 
-def test_without_the_rows_the_sentence_is_printed_as_it_is(run, client, warm):
-    job = fail_one(client)
-    warm.get().execute("alter function pgbaton.wait_causes rename to hidden")
-    try:
-        assert run.out("job", "why", job) == client.why_not_running(job) + "\n"
-    finally:
-        warm.get().execute("alter function pgbaton.hidden rename to wait_causes")
-
-
 @pytest.mark.parametrize(("error", "is_overload"), [("HTTP 503", True), ("order 429 gone", False)])
 def test_commands_agree_on_overload(run, client, error, is_overload):
     job = fail_with(client, error, retry_in="2 hours")

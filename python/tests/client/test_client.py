@@ -318,15 +318,17 @@ def test_resuming_notifies_a_sleeping_worker(client: Client, conn: Connection, w
 # Versions
 
 
-def test_an_earlier_series_is_refused_in_one_sentence(own_dsn: str) -> None:
+def test_an_older_database_is_refused_in_one_sentence(own_dsn: str) -> None:
     execute(
         own_dsn,
         "create or replace function pgbaton.version() returns text language sql"
-        " as $$ select '0.0.7' $$",
+        " as $$ select '0.8.0.dev0' $$",
     )
     with Client(own_dsn) as client:
         for _ in range(2):
-            with pytest.raises(IncompatibleServer, match=r"has pgbaton 0\.0\.7, which this .*"):
+            with pytest.raises(
+                IncompatibleServer, match=r"has pgbaton 0\.8\.0\.dev0, .*`pgbaton upgrade`"
+            ):
                 client.list_queues()
 
 
@@ -337,7 +339,7 @@ def series(difference: int) -> str:
 
 
 @pytest.mark.parametrize(
-    "theirs", ["0.2.0.dev0", f"{series(0)}.99", f"{series(1)}.0", f"{series(2)}.0.dev0", "9.0.0"]
+    "theirs", [f"{series(0)}.99", f"{series(1)}.0", f"{series(2)}.0.dev0", "9.0.0"]
 )
 def test_every_later_version_is_fine(own_dsn: str, theirs: str) -> None:
     execute(
@@ -347,16 +349,6 @@ def test_every_later_version_is_fine(own_dsn: str, theirs: str) -> None:
     )
     with Client(own_dsn) as client:
         assert client.list_queues() == []
-
-
-def test_a_database_before_0_2_is_refused(own_dsn: str) -> None:
-    execute(
-        own_dsn,
-        "create or replace function pgbaton.version() returns text language sql"
-        " as $$ select '0.1.0' $$",
-    )
-    with Client(own_dsn) as client, pytest.raises(IncompatibleServer, match="pgbaton upgrade"):
-        client.list_queues()
 
 
 def test_a_database_without_pgbaton_is_named_as_such(empty_dsn: str) -> None:

@@ -6,7 +6,7 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from pgbaton import Client, JobTotal
+from pgbaton import Client
 from pgbaton.cli import app
 from pgbaton.http import Caller, Settings
 
@@ -43,11 +43,6 @@ def test_job_cancel_takes_ids_and_tags_together(dsn, conn):
     assert CliRunner().invoke(app, [*command, "--queue", "mail"]).exit_code == 2
     outcome = json.loads(CliRunner().invoke(app, command).stdout)
     assert outcome == {"cancelled_job_ids": [named, tagged], "unknown_job_ids": []}
-
-
-def test_a_job_total_can_be_built_without_wait_times():
-    total = JobTotal("mail", None, 0, 0, 0, 0, 0, 0, 0, [], [], 0.0, [], 0.0, 4)
-    assert (total.lease_losses, total.wait_jobs, total.wait_seconds) == (4, [], 0)
 
 
 def test_a_token_may_be_str_or_bytes():

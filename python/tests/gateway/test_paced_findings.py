@@ -7,7 +7,7 @@ import psycopg
 import pytest
 
 from pgbaton.http import _findings, _paced
-from pgbaton.http._watch import for_browser, rows_or_error
+from pgbaton.http._watch import rows_or_error
 
 
 class Database:
@@ -20,15 +20,6 @@ class Database:
         if self.error:
             raise self.error
         return []
-
-    async def outliers(self):
-        return [Row(kind="slower", queue="q", detail="It is slower.")]
-
-    async def retry_causes(self):
-        return [Row(queue="q", jobs=2, last_error="refused")]
-
-    async def health_notes(self):
-        return [Row(hold="delay", queue="q", detail="Call pgbaton.resume_queue('q').")]
 
 
 def look(findings, status="ok"):
@@ -49,7 +40,7 @@ def test_findings_are_paced_even_if_a_check_flaps(monkeypatch, statuses, reads):
 
 @pytest.mark.parametrize(
     ("error", "reads"),
-    [(None, 12), (psycopg.errors.UndefinedFunction(), 12), (psycopg.OperationalError(), 60)],
+    [(None, 12), (psycopg.errors.InsufficientPrivilege(), 12), (psycopg.OperationalError(), 60)],
 )
 def test_a_costly_part_is_read_every_ten_seconds_unless_the_database_is_gone(
     monkeypatch, error, reads
@@ -77,19 +68,6 @@ def test_an_action_has_the_next_snapshot_read_them(gateway, client, queue):
         # The snapshot that first sees the pause may be just ahead of the route's end.
         found = paused["findings"]["rows"] + next(pictures)["findings"]["rows"]
     assert ("paused queue", queue) in [(row["kind"], row["queue"]) for row in found]
-
-
-@pytest.mark.parametrize("error", ["UndefinedFunction", "InsufficientPrivilege"])
-def test_without_findings_the_sentences_are_shown_as_they_are(error):
-    database = Database(getattr(psycopg.errors, error)())
-    found = for_browser(look(_findings.Findings(database, 2, rows_or_error), "bad"))
-    assert "error" not in found
-    assert [(row["severity"], row["headline"], row["error"]) for row in found["rows"]] == [
-        ("critical", "Jobs wait.", None),
-        ("warning", "It is slower.", None),
-        ("warning", "q: Call pgbaton.resume_queue('q').", None),
-        ("warning", "q: jobs are being retried", "refused"),
-    ]
 
 
 def test_a_failed_read_is_reported_with_the_checks():

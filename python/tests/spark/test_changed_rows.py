@@ -1,6 +1,5 @@
 """What `map_rows` takes for a changed row."""
 
-import psycopg
 import pytest
 from pyspark.sql.types import ArrayType, MapType, StringType, StructType
 
@@ -31,12 +30,6 @@ def change(conn, job, payload, key="k"):
 def test_the_original_and_the_corrected_payload_are_no_change(conn, corrected_job):
     assert [change(conn, corrected_job, one) for one in "123"] == [None, None, "the payload"]
     assert change(conn, corrected_job, "1", key="other") == "the key"
-
-
-def test_a_database_without_corrections_is_still_compared(dsn, conn, corrected_job):
-    with psycopg.connect(dsn) as connection:
-        connection.execute("alter function pgbaton.payload_changes rename to absent")
-    assert [change(conn, corrected_job, one) for one in "23"] == [None, "the payload"]
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,6 @@ import json
 from datetime import timedelta
 from functools import partial
 
-import psycopg
 import pytest
 from pyspark.sql import functions as F
 from pyspark.sql.types import ArrayType, ByteType, FloatType
@@ -176,18 +175,6 @@ def test_a_list_by_other_ids_names_the_key(spark, dsn):
     by_row = lambda jobs: {job.payload["id"]: 1 for job in jobs}  # noqa: E731
     rows = map_rows(spark.range(1), dsn, "api", by_row, id="id", max_size=5, strict_results=True)
     assert "its key 0 is not the job.id" in rows.first().error
-
-
-def test_a_database_without_the_lookup_still_answers(spark, api, dsn, caplog):  # noqa: F811
-    with psycopg.connect(dsn) as connection:
-        connection.execute("alter function pgbaton.spark_lookup rename to absent")
-    api.map(numbers(spark, 0, 2), refuses=[1])
-    rows = api.map(numbers(spark, 0, 3)).collect()
-    assert [row[2:] for row in rows] == [
-        ("completed", 0, None), ("failed", None, "refused"), ("completed", 2, None)
-    ]  # fmt: skip
-    assert sorted(api.calls()) == [0, 1, 2]
-    assert "pgbaton upgrade" in caplog.text
 
 
 @pytest.mark.parametrize(

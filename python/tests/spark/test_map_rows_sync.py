@@ -11,7 +11,7 @@ from psycopg.conninfo import make_conninfo
 from sampling import seeded
 from test_map_rows import client  # noqa: F401
 
-from pgbaton import Client, Fail, IncompatibleServer, Retry, Snooze, install
+from pgbaton import Client, Fail, Retry, Snooze, install
 from pgbaton.spark import map_rows
 from pgbaton.spark._map import map_rows as module
 from pgbaton.spark._map.ids import edited_id
@@ -114,13 +114,6 @@ def test_the_error_for_a_changed_row_says_which_mode_suits(crm):
     crm.sync({1: "a"})
     with pytest.raises(ValueError, match=r'"sync" if the handler has effects.*"rerun".*a model'):
         crm.sync({1: "b"}, on_changed_row="fail")
-
-
-def test_an_older_database_is_refused(crm, dsn):
-    with psycopg.connect(dsn) as connection:
-        connection.execute("alter function pgbaton.spark_latest rename to absent")
-    with pytest.raises(IncompatibleServer, match=r"sync.*pgbaton upgrade"):
-        crm.sync({1: "a"})
 
 
 @pytest.mark.proof

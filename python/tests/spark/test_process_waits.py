@@ -183,12 +183,6 @@ def test_a_paused_tenant_is_named(spark, dsn, client):
     assert "the pause of tenant 'bakery'" in reason
 
 
-def test_a_database_that_cannot_report_errors(spark, dsn, conn, client, caplog):
-    conn.execute("drop function pgbaton.failed_attempts, pgbaton.job_statuses")
-    assert process(spark, dsn, "q", print).errors == []
-    assert caplog.text.count("run pgbaton upgrade") == 1
-
-
 def test_a_stream_that_fails_fails_the_call(spark, dsn, client):
     stream = spark.readStream.format("rate").load().writeStream.foreachBatch(lambda *_: 1 / 0)
     with pytest.raises(StreamingQueryException, match="ZeroDivisionError"):

@@ -199,26 +199,3 @@ def test_a_job_that_a_stately_queue_cannot_take_back_is_reported(dsn, client, co
     worker.run(burst=True)
     assert client.get_job(job.id).state == "failed"
     assert [failure.job.id for failure in heard.final] == [job.id]
-
-
-def test_an_older_database_gets_the_outcome_without_expire_early(own_dsn, caplog):
-    with psycopg.connect(own_dsn, autocommit=True) as conn:
-        [body] = conn.execute(
-            "select pg_get_functiondef('pgbaton._outcome_groups(jsonb)'::regprocedure)"
-        ).fetchone()
-        conn.execute(body.replace(", 'expire_early', 'announces_expiry'", ""))
-        conn.execute("drop function pgbaton.take_expired_retries")
-        client = Client(connection=conn)
-        client.create_queue("mail")
-        job_id, worker = client.enqueue_job("mail", **LATE), Worker(own_dsn)
-
-        @worker.handler("mail", expire_early=True)
-        def send(job):
-            job.report_progress(events_count=3)
-            raise OSError
-
-        Heard(worker)
-        assert worker.run(burst=True).retried == 1
-        assert client.get_job(job_id).events_count == 3
-    assert "expire_early has no effect" in caplog.text
-    assert caplog.text.count("on_retry_expired misses jobs") == 1

@@ -130,14 +130,8 @@ REFUSING = """
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("error", "logged"),
-    [
-        (('outcomes has the unknown field "progress"', "22023"), "needs `pgbaton upgrade`"),
-        (("no such character", "22P05"), "the progress of job"),
-    ],
-)
-def test_a_refused_progress_loses_no_outcome(own_dsn, caplog, error, logged):
+def test_a_refused_progress_loses_no_outcome(own_dsn, caplog):
+    error, logged = ("no such character", "22P05"), "the progress of job"
     worker = Worker(own_dsn)
 
     @worker.handler("mail")
@@ -152,17 +146,6 @@ def test_a_refused_progress_loses_no_outcome(own_dsn, caplog, error, logged):
         client.enqueue_batch("mail", [False, True])
     counts = worker.run(burst=True)
     assert (counts.completed, counts.retried, logged in caplog.text) == (1, 1, True)
-
-
-@pytest.mark.slow
-def test_reading_progress_from_an_older_database_names_the_upgrade(own_dsn):
-    register(worker := Worker(own_dsn), "mail", "thread", in_three_steps)
-    with psycopg.connect(own_dsn, autocommit=True) as conn, Client(connection=conn) as client:
-        conn.execute("alter function pgbaton.last_progress rename to absent")
-        client.create_queue("mail", max_attempts=1)
-        job_id = client.enqueue_job("mail")
-        worker.run(burst=True)
-        assert "run `pgbaton upgrade`" in client.get_job(job_id).error_message
 
 
 @pytest.mark.slow

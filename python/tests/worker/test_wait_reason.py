@@ -1,13 +1,10 @@
 """The client passes on why the server advises a wait."""
 
-from datetime import timedelta
-
 import psycopg
 import pytest
 
 from pgbaton import Client
 from pgbaton._client.calls import JsonbLoader, JsonTextLoader
-from pgbaton._client.protocol import _wait_reason
 
 
 @pytest.mark.parametrize("loader", [JsonbLoader, JsonTextLoader])
@@ -23,8 +20,3 @@ def test_an_empty_queue_is_idle_and_a_locked_job_is_busy(
     with psycopg.connect(dsn) as uncommitted:
         assert reason_for(Client(connection=uncommitted), "second") is None
         assert reason_for(client, "first") == "busy"
-
-
-@pytest.mark.parametrize(("seconds", "reason"), [(0.2, "busy"), (30, "idle")])
-def test_an_older_database_says_it_by_the_wait(seconds: float, reason: str) -> None:
-    assert _wait_reason(timedelta(seconds=seconds), None) == reason

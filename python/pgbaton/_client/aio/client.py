@@ -79,7 +79,7 @@ class AsyncClient(
     Raises:
         UnknownQueue: a call needs a queue that does not exist.
         NotPermitted: the role is queue-restricted and may not make the call.
-        IncompatibleServer: at the first call, if the database has a pgbaton older than 0.2.
+        IncompatibleServer: at the first call, if the database is older than the package.
     """
 
     def __init__(

@@ -3,10 +3,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
-
-import psycopg
-
 from pgbaton._client.sync.client import Client
 from pgbaton.models import ListedTenantFailures, TenantFailures, TenantInfo
 
@@ -20,24 +16,12 @@ def failures_of(
     if not page:
         return []
     only = page[0].name if len(page) == 1 else None
-    listed: dict[str, ListedTenantFailures] = {}
-    unmarked: dict[str, TenantFailures] = {}
-    try:
-        rows = client.list_tenant_failures(queue, after, len(page), only)
-        listed = {row.name: row for row in rows}
-    except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
-        # An older database, or older grants. These rows do not say what was cut.
-        with suppress(psycopg.errors.UndefinedFunction):
-            unmarked = {row.name: row for row in client.tenant_failures(queue)}
+    rows = client.list_tenant_failures(queue, after, len(page), only)
+    listed = {row.name: row for row in rows}
     return [
-        listed.get(tenant.name) or _at_least(unmarked.get(tenant.name), tenant.name)
+        listed.get(tenant.name) or ListedTenantFailures(tenant.name, 0, 0, 0, list(COUNTS))
         for tenant in page
     ]
-
-
-def _at_least(row: TenantFailures | None, name: str) -> ListedTenantFailures:
-    row = row or TenantFailures(name, 0, 0, 0)
-    return ListedTenantFailures(name, row.retrying, row.failed, row.snoozed, list(COUNTS))
 
 
 def troubled(rows: list[ListedTenantFailures]) -> list[TenantFailures]:

@@ -7,13 +7,10 @@ import contextvars
 from concurrent.futures import Future
 from functools import partial
 
-from psycopg.errors import UndefinedFunction
-
 from pgbaton._runtime.handlers.application import post
 from pgbaton._runtime.jobs.link import Link
 from pgbaton._runtime.outcomes import Cancelled
 from pgbaton._runtime.shared.context import Context
-from pgbaton.errors import IncompatibleServer
 from pgbaton.models import ClaimedJob, Progress
 
 
@@ -53,9 +50,6 @@ class WorkerLink(Link):
         call = partial(database.client.last_progress, job.id, job.lease_token)
         try:
             answer.set_result(await database.retrying(call))
-        except UndefinedFunction:
-            message = "the database has no last_progress: run `pgbaton upgrade`"
-            answer.set_exception(IncompatibleServer(message))
         except Exception as error:
             answer.set_exception(error)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import logging
-import time
 from collections.abc import Callable
 from functools import partial
 
@@ -114,11 +113,6 @@ class LeaseFailures:
         self._failure_hooks = failure_hooks
         self._noticed = asyncio.Event()
         self._lock = asyncio.Lock()
-        self._may_take_expired_from = 0.0
-
-    def note_version(self, version: str) -> None:
-        """A new version may have the function that was missing."""
-        self._may_take_expired_from = 0.0
 
     def on_notice(self, notice: psycopg.errors.Diagnostic) -> None:
         if notice.sqlstate in (LEASE_FAILURE_NOTICE, EXPIRED_RETRY_NOTICE):
@@ -136,6 +130,9 @@ class LeaseFailures:
             for queue in self._queues:
                 try:
                     await self._drain(queue)
+                except psycopg.errors.InsufficientPrivilege as error:
+                    message = f"cannot tell its hooks of jobs that the server ended: {error}"
+                    self._context.log.worker(logging.WARNING, "hook", message)
                 except psycopg.Error as error:  # claims report a missing queue or database
                     log.debug("failures could not be taken: %s", error)
 
@@ -153,24 +150,13 @@ class LeaseFailures:
             for job in jobs:
                 lost = Incident(Failed("its worker lost the lease"), is_final=True)
                 self._failure_hooks.notify(self._run_of(job), lost)
-        if time.monotonic() < self._may_take_expired_from:
-            return
-        try:
-            while expired := await client.take_expired_retries(*wanted):
-                for job in expired:
-                    run, incident = self._run_of(job), incident_of_expired(job)
-                    if not job.was_announced:
-                        self._failure_hooks.notify(run, incident, in_turn=True)
-                    for observer in context.app.hooks.after_expiry:
-                        self._failure_hooks.start(observer, incident.failure(run.job), in_turn=True)
-        except (psycopg.errors.UndefinedFunction, psycopg.errors.InsufficientPrivilege):
-            self._may_take_expired_from = time.monotonic() + timing.REFUSAL_MEMORY
-            if context.app.hooks.on_retry_expired:
-                message = (
-                    "cannot call take_expired_retries, so on_retry_expired misses jobs: run"
-                    " `pgbaton upgrade`, or grant that function"
-                )
-                context.log.worker(logging.WARNING, "old database", message)
+        while expired := await client.take_expired_retries(*wanted):
+            for job in expired:
+                run, incident = self._run_of(job), incident_of_expired(job)
+                if not job.was_announced:
+                    self._failure_hooks.notify(run, incident, in_turn=True)
+                for observer in context.app.hooks.after_expiry:
+                    self._failure_hooks.start(observer, incident.failure(run.job), in_turn=True)
 
     def _run_of(self, job: ClaimedJob) -> Run:
         context = self._context

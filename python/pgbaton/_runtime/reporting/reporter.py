@@ -5,12 +5,11 @@ from __future__ import annotations
 import logging
 import time
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 import psycopg
 
-from pgbaton._assemble import precedence
 from pgbaton._connection.loss import LOGIN_ERRORS
 from pgbaton._runtime import timing
 from pgbaton._runtime.jobs.run import Run
@@ -28,11 +27,9 @@ from pgbaton._runtime.reporting.snoozes import ImmediateSnoozes
 from pgbaton._runtime.reporting.translation import (
     count_of,
     failure_instead,
-    for_older_database,
     incident_of,
     is_about_text,
     report_of,
-    without_early_expiry,
 )
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.log import log
@@ -42,8 +39,6 @@ from pgbaton.models import Exchange, JobReport, JobState, ReportedJob
 REFUSALS = (psycopg.Error, TypeError, ValueError)
 """Errors that mean an outcome cannot be stored or sent."""
 Pending = tuple[Slot, Run, Outcome]
-ANNOUNCEMENTS_SINCE = "0.6.1.dev2"
-"""The first version whose outcomes take announces_expiry."""
 
 
 class Reporter:
@@ -58,17 +53,7 @@ class Reporter:
         self._database = context.database
         self._failure_hooks = failure_hooks
         self._snoozes = ImmediateSnoozes()
-        self._is_older_until = self._may_read_from = 0.0
-        self._downgrade: Callable[[JobReport], JobReport] = for_older_database
-        self._announces = False
-
-    def note_version(self, version: str) -> None:
-        self._announces = precedence(version) >= precedence(ANNOUNCEMENTS_SINCE)
-        self._is_older_until = 0.0
-
-    def needs_version(self, sent: Sequence[Pending]) -> bool:
-        """Whether an unnoticed upgrade could have one of these announced twice as expired."""
-        return not self._announces and any(not isinstance(one, Completed) for _, _, one in sent)
+        self._may_read_from = 0.0
 
     def add(self, slot: Slot, run: Run, outcome: Outcome) -> None:
         if type(outcome) is Released and outcome.is_immediate:
@@ -85,10 +70,7 @@ class Reporter:
         keep_stacks = self._context.settings.keep_stacks
         if self._context.settings.keep_retry_stacks:
             sent = [(slot, run, with_cause(outcome)) for slot, run, outcome in sent]
-        reports = [report_of(run, one, keep_stacks, self._announces) for _, run, one in sent]
-        if self._is_older_until and time.monotonic() < self._is_older_until:
-            return list(map(self._downgrade, reports))
-        return reports
+        return [report_of(run, one, keep_stacks) for _, run, one in sent]
 
     def split(self, sent: list[Pending], free: int) -> tuple[list[Pending], list[Pending]]:
         """Those to send as outcomes, and the completions without a result, to send as ids."""
@@ -157,20 +139,7 @@ class Reporter:
             calls += 1
             return await self._database.client.report_and_claim(self.reports(sent))
 
-        try:
-            exchange = await self._database.retrying(call)
-        except psycopg.errors.InvalidParameterValue as error:
-            downgrade, effect = _downgrade_for(error.diag.message_primary or "")
-            is_tried = self._downgrade in (downgrade, for_older_database)
-            if "has the unknown field" not in str(error) or (
-                is_tried and time.monotonic() < self._is_older_until
-            ):
-                raise
-            self._downgrade = downgrade
-            self._is_older_until = time.monotonic() + timing.REFUSAL_MEMORY
-            message = f"needs `pgbaton upgrade`: until then, {effect}"
-            self._context.log.worker(logging.WARNING, "old database", message)
-            return await self._send(sent)
+        exchange = await self._database.retrying(call)
         return exchange, calls > 1
 
     async def _replace(self, refused: Pending, error: Exception) -> None:
@@ -232,16 +201,6 @@ class Reporter:
             self._context.log.job(
                 logging.DEBUG, "ended", run.job, f"ended: {type(outcome).__name__}"
             )
-
-
-def _downgrade_for(refusal: str) -> tuple[Callable[[JobReport], JobReport], str]:
-    """What to leave out for a database that refuses an unknown field, and the effect of that."""
-    if "expire_early" in refusal or "announces_expiry" in refusal:
-        return without_early_expiry, "expire_early has no effect"
-    return (
-        for_older_database,
-        "a Retry ignores its RetryAfter, and outcomes are stored without their last progress",
-    )
 
 
 def _still_unreported(pending: list[Pending]) -> list[Pending]:

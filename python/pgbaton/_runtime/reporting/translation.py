@@ -23,8 +23,8 @@ from pgbaton._runtime.outcomes import (
 from pgbaton.models import ExpiredJob, JobReport, JobState, ReportedJob
 
 
-def report_of(run: Run, outcome: Outcome, keep_stacks: bool, announces: bool = False) -> JobReport:
-    """`announces`: the database knows announces_expiry, and the caller does announce it."""
+def report_of(run: Run, outcome: Outcome, keep_stacks: bool, announces: bool = True) -> JobReport:
+    """`announces`: the caller raises the alarm if the job misses its deadline."""
     job = run.job
     if isinstance(outcome, Completed):
         report = JobReport(job.id, job.lease_token, result=outcome.result)
@@ -33,22 +33,6 @@ def report_of(run: Run, outcome: Outcome, keep_stacks: bool, announces: bool = F
     if run.progress is run.stored_progress:
         return report
     return replace(report, claimed_at=job.claimed_at, **run.progress or {})
-
-
-def for_older_database(report: JobReport) -> JobReport:
-    """Without the fields that 0.5.0 refuses."""
-    return replace(
-        without_early_expiry(report),
-        min_run_in=None,
-        progress=None,
-        current_stage=None,
-        events_count=None,
-    )
-
-
-def without_early_expiry(report: JobReport) -> JobReport:
-    """Without the fields that 0.6.0 refuses."""
-    return replace(report, expire_early=False, announces_expiry=False)
 
 
 def is_about_text(refusal: Exception) -> bool:

@@ -48,7 +48,7 @@ async function auditOf(id, job) {
   return (await askJson(`ui/audit?${new URLSearchParams({ job: id })}`)).rows;
 }
 
-function detail({ job, why, causes = null, policy, failed_at: failedAt, expires_at: expiresAt, attempts, dependencies, job_types: types = {}, payload_changes: changes = [], isPaused, audit }) {
+function detail({ job, causes = null, policy, failed_at: failedAt, expires_at: expiresAt, attempts, dependencies, job_types: types = {}, payload_changes: changes = [], isPaused, audit }) {
   const headers = Object.entries(job.headers ?? {}).map(([name, value]) => `${name}: ${value}`).join(", ");
   const [error, snoozedFor] = messagesOf(job, attempts);
   const facts = [
@@ -69,7 +69,7 @@ function detail({ job, why, causes = null, policy, failed_at: failedAt, expires_
   for (const [name, value] of facts) {
     if (value !== null) list.append(el("dt", {}, name), el("dd", {}, value));
   }
-  const parts = [...whyOf(job, why, causes), actions(job, policy, dependencies, isPaused), list];
+  const parts = [...whyOf(job, causes), actions(job, policy, dependencies, isPaused), list];
   parts.push(el("h3", {}, "Time"), ...timeBar(job, failedAt, attempts));
   parts.push(el("ol", { class: "history" }, ...happenings(job, failedAt, error)));
   parts.push(...dependencyGraph(job, dependencies, types));
@@ -84,9 +84,9 @@ function detail({ job, why, causes = null, policy, failed_at: failedAt, expires_
 // The job's own buttons follow, so its causes do not repeat them.
 const OWN_ACTIONS = ["retry_job", "skip_job", "retry_with_payload", "reschedule_job", "change_priority", "stop_waiting", "cancel_jobs", "resume_key"];
 
-// The job's own causes, and then those of the jobs that it waits for. An older database has only the sentence.
-function whyOf(job, why, causes) {
-  if (causes === null) return why === null ? [] : [el("p", { class: "why" }, why)];
+// The job's own causes, and then those of the jobs that it waits for.
+function whyOf(job, causes) {
+  if (causes === null) return [];
   const isOwn = (cause) => String(cause.job_id) === String(job.id);
   const has = (action, cause) => isOwn(cause) && OWN_ACTIONS.includes(action);
   const part = (name, rows) => rows.length > 0 && el("div", { class: name }, ...causeList(rows, job.id, has));

@@ -12,33 +12,12 @@ import psycopg
 from psycopg import errors, sql
 from psycopg.rows import args_row
 
-from pgbaton.errors import IncompatibleServer, InvalidState, NotPermitted, UnknownJob
+from pgbaton.errors import InvalidState, NotPermitted, UnknownJob
 from pgbaton.spark._dsn import Target
 
 Connection = psycopg.Connection[Any]
-HAS_LOOKUP = "select to_regproc('pgbaton.spark_lookup') is not null"
-HAS_LATEST = "select to_regproc('pgbaton.spark_latest') is not null"
 LOOKUP = "pgbaton.spark_lookup({queue}, {ids}::text[], {retention}::interval)"
-# The same in a database of 0.6.0 or earlier, which cannot say that an id is old.
-OLD_LOOKUP = """(
-    with id as materialized (
-        select u.dedup_id, u.n, pgbaton.job_id_of({queue}, u.dedup_id) as job_id
-        from unnest({ids}::text[]) with ordinality as u (dedup_id, n)
-    ), job as materialized (
-        select id, state, true as is_live, last_error, null::jsonb as result from pgbaton.live_jobs
-        where id = any(array(select job_id from id))
-        union all
-        select id, state, false, last_error, result from pgbaton.finished_jobs
-        where id = any(array(select job_id from id))
-    )
-    select
-        i.dedup_id, i.job_id, j.state, j.is_live is true as is_live, false as is_old, j.last_error,
-        j.result
-    from id as i full join job as j on j.id = i.job_id
-    order by i.n
-) as jobs"""
 UNSKIPPED = (errors.InsufficientPrivilege, NotPermitted, InvalidState, UnknownJob)
-TOO_OLD = "this database is too old for {}: run `pgbaton upgrade`"
 
 
 class Job(NamedTuple):
@@ -81,30 +60,14 @@ class KnownJobs:
     queue: str
     retention: timedelta | None
     """That which the call is about to set."""
-    is_current: bool
-    """Whether the database has spark_lookup and the functions that go with it."""
 
-    @classmethod
-    def of(cls, target: Target, queue: str, retention: timedelta | None) -> KnownJobs:
-        with target.connect() as connection:
-            [(is_current,)] = connection.execute(HAS_LOOKUP).fetchall()
-        return cls(target, queue, retention, is_current)
-
-    def check_role(self, compares: bool) -> None:
+    def require_monitor(self) -> None:
         """The views would silently hide the jobs of a queue that is not granted."""
-        if (self.is_current and not compares) or self._may_monitor():
-            return
-        if compares:
+        if not self._may_monitor():
             raise NotPermitted(
                 f'this role may not read the jobs of queue "{self.queue}" to find changed rows:'
                 ' grant it pgbaton_monitor for that queue, or pass on_changed_row="keep"'
             )
-        raise IncompatibleServer(TOO_OLD.format("map_rows without pgbaton_monitor"))
-
-    def require_latest(self) -> None:
-        with self.target.connect() as connection:
-            if connection.execute(HAS_LATEST).fetchall() != [(True,)]:
-                raise IncompatibleServer(TOO_OLD.format('on_changed_row="sync"'))
 
     def latest(self, connection: Connection, row_ids: Sequence[str]) -> list[Latest]:
         query = "select latest_id, is_overtaken, dead_letters from pgbaton.spark_latest(%s, %b)"
@@ -114,7 +77,7 @@ class KnownJobs:
     def source(self, ids: Sequence[str]) -> sql.Composed:
         """What to select from, with a row for each id in the given order."""
         given = {"queue": self.queue, "ids": list(ids), "retention": self.retention}
-        return sql.SQL(LOOKUP if self.is_current else OLD_LOOKUP).format(**given)
+        return sql.SQL(LOOKUP).format(**given)
 
     def look_up(self, connection: Connection, ids: Sequence[str], with_results: bool) -> list[Job]:
         query = sql.SQL(
@@ -127,7 +90,7 @@ class KnownJobs:
             return cursor.execute(query).fetchall()
 
     def forget(self, connection: Connection, ids: Sequence[str], jobs: Sequence[int]) -> None:
-        if ids and self.is_current:
+        if ids:
             forget = "select pgbaton.spark_forget(%s, %b::text[], %b::bigint[])"
             connection.execute(forget, [self.queue, ids, jobs])
 

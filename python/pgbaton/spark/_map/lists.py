@@ -15,7 +15,7 @@ from pgbaton.spark._dsn import Target
 from pgbaton.worker import Worker
 
 OF_WORKER = inspect.signature(Worker).parameters
-UNREADABLE = (errors.InsufficientPrivilege, errors.UndefinedFunction, NotPermitted)
+UNREADABLE = (errors.InsufficientPrivilege, NotPermitted)
 
 
 def list_size(options: Mapping[str, Any]) -> int:

@@ -23,7 +23,7 @@ from pgbaton._serde.arguments import (
 )
 from pgbaton._util.safe_log import SafeLog
 from pgbaton.models import OnExhausted
-from pgbaton.spark._dsn import HAS_PROGRESS, Target
+from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import plain_errors
 from pgbaton.spark._map.answers import Answers, check_names
 from pgbaton.spark._map.backlog import Backlog
@@ -32,7 +32,7 @@ from pgbaton.spark._map.changes import Changes
 from pgbaton.spark._map.columns import DEDUP, KEY, PAYLOAD, TAGS
 from pgbaton.spark._map.ids import row_id
 from pgbaton.spark._map.input_rows import InputRows
-from pgbaton.spark._map.known_jobs import TOO_OLD, KnownJobs
+from pgbaton.spark._map.known_jobs import KnownJobs
 from pgbaton.spark._map.lists import list_size, shortfall
 from pgbaton.spark._map.messages import WRONG_SCHEMA, Messages
 from pgbaton.spark._map.queue_setup import QueueSetup, rate_limits
@@ -191,16 +191,14 @@ def map_rows(
     rows = InputRows(df, wanted, BadRows(on_bad_rows == "aside", on_changed_row != "keep"))
     sent = df if payload is None else df.select(*(existing(df, name) for name in payload))
 
-    target = Target.resolve(dsn, oldest=HAS_PROGRESS)
+    target = Target.resolve(dsn)
     given = {"max_attempts": max_attempts, "on_exhausted": on_exhausted, "retention": retention}
     settings = {name: value for name, value in given.items() if value is not None}
     setup = QueueSetup(target, queue, key is not None, tenant is not None, settings, limits)
-    exists, jobs = setup.exists(), KnownJobs.of(target, queue, retention)
+    exists, jobs = setup.exists(), KnownJobs(target, queue, retention)
     changes = None if on_changed_row == "keep" else Changes(sent.schema, on_changed_row != "sync")
-    if on_changed_row == "sync":
-        jobs.require_latest()
-    if exists:
-        jobs.check_role(compares=changes is not None)
+    if exists and changes is not None:
+        jobs.require_monitor()
     require_workers(spark)
 
     check = partial(fault_of, kind) if strict_results else None
@@ -224,7 +222,7 @@ def map_rows(
     if tenant is not None:
         options["tags"] = TAGS
     send = partial(enqueue, dsn=dsn, queue=queue, payload=PAYLOAD, dedup=DEDUP, **options)
-    probes = _probes(jobs, most_failures, share)
+    probes = None if most_failures is None else Probes(most_failures, jobs.retry_first, share)
     budget = Budget(max_calls, stall_timeout, probes, count_pauses, share, setup.max_attempts())
     process_options |= {"stop_after_failures": most_failures, "horizon": horizon}
     process_options["payload_schema"] = sent.schema
@@ -274,15 +272,6 @@ def _spend_timeout(options: dict[str, Any], seconds: float) -> bool:
         return True
     options["timeout"] -= timedelta(seconds=seconds)
     return bool(options["timeout"] > timedelta(0))
-
-
-def _probes(jobs: KnownJobs, most_failures: int | None, share: FailureShare) -> Probes | None:
-    if most_failures is None:
-        return None
-    if not jobs.is_current:
-        log.warning("pgbaton: %s", TOO_OLD.format("saving calls while every row fails"))
-        return None
-    return Probes(most_failures, jobs.retry_first, share)
 
 
 def _failure_limits(stop_after_failures: Any) -> tuple[int | None, FailureShare]:

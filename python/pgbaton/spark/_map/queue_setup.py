@@ -104,11 +104,7 @@ class QueueSetup:
         client = Client(connection=connection)
         policy = "fifo" if self.has_key else "standard"
         settings: dict[str, Any] = {"max_attempts": MAX_ATTEMPTS, **self.settings}
-        try:
-            with connection.transaction():
-                client.create_queue(self.queue, policy, longest_wait=LONGEST_WAIT, **settings)
-        except errors.UndefinedFunction:  # a database from before that setting
-            client.create_queue(self.queue, policy, **settings)
+        client.create_queue(self.queue, policy, longest_wait=LONGEST_WAIT, **settings)
 
     def _kept_limits(self, client: Client) -> dict[str, Any]:
         """set_queue_limits removes every limit that it is not given."""

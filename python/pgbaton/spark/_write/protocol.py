@@ -16,12 +16,9 @@ from typing import Any
 import psycopg
 
 from pgbaton._client import ignored_keys, ignored_tenants
-from pgbaton._client.calls import require_version
-from pgbaton._serde.arguments import DEADLINE
-from pgbaton.client import Client
 from pgbaton.spark import _options
 from pgbaton.spark._compat import WriterCommitMessage
-from pgbaton.spark._dsn import HAS_DEADLINES, Target
+from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import is_transient
 from pgbaton.spark._write import aside as _aside
 
@@ -79,8 +76,6 @@ class Write:
         queue = options["queue"]
         with target.connect() as connection:
             [(requires_key,)] = connection.execute("select pgbaton.requires_key(%s)", [queue])
-            if not DEADLINE.isdisjoint(columns):
-                require_version(Client(connection=connection).version(), HAS_DEADLINES)
             if "singleton_key" in columns:
                 ignored_keys.warn_once(connection, queue, logging.getLogger("pgbaton.spark"))
             if has_tenants:

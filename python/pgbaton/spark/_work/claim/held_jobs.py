@@ -33,7 +33,7 @@ from pgbaton._client.protocol import MAX_CLAIM
 from pgbaton._util.bisection import Bisection
 from pgbaton._util.safe_log import SafeLog
 from pgbaton.spark._compat import VariantType
-from pgbaton.spark._dsn import HAS_PROGRESS, Target
+from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import (
     in_our_words,
     other_pythons_noted,
@@ -149,7 +149,7 @@ def claim(
         raise ValueError(f"n is {n}: pass at least 1")
     check_partitions(partitions)
     require_workers(spark)
-    target = Target.resolve(dsn, oldest=HAS_PROGRESS)
+    target = Target.resolve(dsn)
     name = worker_id or f"spark-{uuid.uuid4().hex[:12]}"
     wanted = [queues] if isinstance(queues, str) else queues
     if None in (*(wanted or ()), *(job_types or ())):  # it would match every job

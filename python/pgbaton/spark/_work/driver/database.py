@@ -5,11 +5,11 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import psycopg
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
@@ -19,14 +19,13 @@ from pgbaton._connection.policy import Dsn, resolve
 from pgbaton._util.safe_log import SafeLog
 from pgbaton.client import Client
 from pgbaton.models import FailedAttempts, JobProgress, JobStatus
-from pgbaton.spark._dsn import HAS_PROGRESS, Target
+from pgbaton.spark._dsn import Target
 from pgbaton.spark._work.shared.notices import Inbox
 from pgbaton.spark._work.shared.plan import Plan
 
 HEARTBEAT_SECONDS = 5.0
 FAILOVER_PARAMETERS = ("host", "hostaddr", "port", "target_session_attrs", "load_balance_hosts")
 log = SafeLog(logging.getLogger("pgbaton.spark"))
-T = TypeVar("T")
 
 
 class Database:
@@ -36,7 +35,7 @@ class Database:
         self, dsn: Dsn, plan: Plan, horizon: timedelta, rates_as_delays: bool = False
     ) -> None:
         text = resolve(dsn)
-        target, given = Target.resolve(text, oldest=HAS_PROGRESS), conninfo_to_dict(text)
+        target, given = Target.resolve(text), conninfo_to_dict(text)
         has_standbys = "," in f"{given.get('host')}{given.get('hostaddr')}"
         hosts = {k: str(given[k]) for k in FAILOVER_PARAMETERS if has_standbys and k in given}
         self.dsn: Dsn = dsn if callable(dsn) else partial(_conninfo, target, hosts)
@@ -45,9 +44,8 @@ class Database:
         self._opened = time.monotonic()
         self._plan = plan
         self.horizon = horizon
-        self._rates_as_delays = rates_as_delays or None  # an older database lacks the argument
+        self._rates_as_delays = rates_as_delays
         self._job_types: Sequence[str | None] = plan.job_types or [None]
-        self._has_reasons = True
         self._reading = Client(self.dsn)
         self._beating = Client(self.dsn)  # a long count must not delay a heartbeat
         self.inbox = Inbox(self._reading, plan.driver_id)
@@ -85,8 +83,7 @@ class Database:
         return self.statuses_of([row.job_id for row in rows])
 
     def statuses_of(self, job_ids: Sequence[int]) -> dict[int, JobStatus]:
-        read = partial(self._reading.job_statuses, job_ids)
-        return {status.job_id: status for status in self._reasons(read)}
+        return {status.job_id: status for status in self._reading.job_statuses(job_ids)}
 
     def failed_attempts(self, start: float, end: float | None) -> list[tuple[str, FailedAttempts]]:
         """With their queues. The period is given in seconds from the start of the call."""
@@ -99,7 +96,7 @@ class Database:
             (queue, row)
             for queue in self._plan.queues
             for job_type in self._job_types
-            for row in self._reasons(partial(read, queue, job_type=job_type))
+            for row in read(queue, job_type=job_type)
         ]
 
     @contextmanager
@@ -151,14 +148,6 @@ class Database:
                 job_type, self._plan.tags, since, self.horizon, quick, self._rates_as_delays
             )
         ]
-
-    def _reasons(self, read: Callable[[], list[T]]) -> list[T]:
-        try:
-            return read() if self._has_reasons else []
-        except psycopg.errors.UndefinedFunction:
-            self._has_reasons = False
-            log.warning("pgbaton: this database is too old to report errors: run pgbaton upgrade")
-            return []
 
 
 def _now(connection: psycopg.Connection[Any]) -> datetime:
