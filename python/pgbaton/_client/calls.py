@@ -1,17 +1,18 @@
 """Builds a client's SQL calls and decodes their results.
 
-A call is `select * from pgbaton.name(parameter => value, ...)` with only the parameters that were
-given, so the server's defaults apply. Results come in binary form, which does not depend on the
-session's DateStyle and IntervalStyle.
+A call is `select COLUMNS from pgbaton.name(parameter => value, ...)` with only the parameters that
+were given, so the server's defaults apply. It names its columns, so it stays prepared when an
+upgrade adds one. Results come in binary form, which does not depend on the session's DateStyle and
+IntervalStyle.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from functools import cached_property, lru_cache
+from functools import cache, cached_property
 from struct import Struct
-from typing import Any
+from typing import Any, get_type_hints
 from weakref import WeakSet
 
 from psycopg.abc import Buffer
@@ -128,11 +129,13 @@ def json_object(value: Any) -> dict[str, Any]:
     return dict(json.loads(value) if isinstance(value, JsonText) else value)
 
 
-@lru_cache
-def statement(function: str, parameters: tuple[str, ...]) -> bytes:
+@cache
+def statement(function: str, parameters: tuple[str, ...], kind: type | None) -> bytes:
+    """`kind` has a field for each column; None for a function that returns single values."""
+    columns = ", ".join(f'"{name}"' for name in get_type_hints(kind)) if kind else "*"
     arguments = ", ".join(f"{name} => %({name})s" for name in parameters)
-    # Both are names in this package's own source.
-    return f"select * from pgbaton.{function}({arguments})".encode()  # noqa: S608
+    # All are names in this package's own source.
+    return f"select {columns} from pgbaton.{function}({arguments})".encode()  # noqa: S608
 
 
 def check_version(theirs: str) -> None:

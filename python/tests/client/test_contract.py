@@ -173,9 +173,9 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> dict[str, set[str]]:
     calls: dict[str, set[str]] = defaultdict(set)
     build = _calls.statement
 
-    def record(function: str, parameters: tuple[str, ...]) -> bytes:
+    def record(function: str, parameters: tuple[str, ...], kind: Any) -> bytes:
         calls[function].update(parameters)
-        return build(function, parameters)
+        return build(function, parameters, kind)
 
     monkeypatch.setattr(_calls, "statement", record)
     return calls

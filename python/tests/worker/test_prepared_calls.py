@@ -1,9 +1,9 @@
-"""A worker prepares its calls on a direct connection, and an upgrade may change their columns."""
+"""Workers and clients prepare their calls, and an upgrade may add columns to the results."""
 
 import pytest
 from workers import running, wait_until
 
-from pgbaton import Worker
+from pgbaton import Client, Worker
 
 
 @pytest.fixture
@@ -26,3 +26,13 @@ def test_a_worker_survives_a_new_result_column(dsn, client, conn):
         ids += client.enqueue_batch("orders", range(2), ["k"] * 2)
         wait_until(lambda: client.get_job(ids[-1]).state == "completed")
     assert seen == ids
+
+
+def test_a_client_survives_a_new_result_column(conn):
+    conn.prepare_threshold = 0
+    client = Client(connection=conn)
+    client.create_queue("wide")
+    job = client.enqueue_job("wide")
+    before = client.get_job(job)
+    conn.execute("alter type pgbaton.job_info add attribute extra integer")
+    assert client.get_job(job) == before

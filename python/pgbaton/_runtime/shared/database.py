@@ -72,13 +72,6 @@ class Database(OwnConnection):
             try:
                 async with super().connection() as connection:
                     yield connection
-            except psycopg.errors.FeatureNotSupported as error:
-                if error.diag.source_function != "RevalidateCachedQuery":
-                    raise
-                await self.close()
-                raise psycopg.OperationalError(
-                    "an upgrade invalidated a prepared statement"
-                ) from error
             except psycopg.OperationalError as error:
                 # The caller may drop the error instead of retrying.
                 if str(error) == NO_RESPONSE:
