@@ -2,7 +2,6 @@
 -- returns how many it recorded. run_maintenance does the same for all queues. It does nothing in a read-only
 -- transaction, on a logical subscriber or while another session is sampling. Reads what estimate_live_stats reads and,
 -- since the last sample, up to 20,000 each of the new jobs, the failed attempts, and the history rows of each lane.
--- Unlike maintenance, it also refreshes job_totals if those are older than 30 seconds, and then reads what that reads.
 create or replace function pgbaton.sample_queues()
 returns integer
 language plpgsql volatile security definer
@@ -12,7 +11,6 @@ as $$
 declare
     v_allowed constant integer[] := pgbaton._allowed_queues('monitor');
 begin
-    perform pgbaton._update_totals('30 seconds');
     return pgbaton._sample_queues(v_allowed);
 end;
 $$;

@@ -443,11 +443,9 @@ def extension_script(root: Path, body: str, command: str) -> str:
 def write(root: Path, outdir: Path) -> None:
     """Writes the install and upgrade scripts, plain and for the extension."""
     new = version(root)
-    upgrade = _upgrade_script(root)
     files = {
         "install.sql": plain_script(statements(root)),
-        "upgrade.sql": upgrade,
-        "upgrade-from-0.1.0.sql": upgrade,  # the name that earlier deployment scripts use
+        "upgrade.sql": _upgrade_script(root),
         "indexes.sql": _index_script(root),
         "roles.sql": plain_script(role_statements(root)),
         "pgbaton.control": _read(root / _CONTROL),

@@ -25,7 +25,6 @@ CALLS = (
     "list_workers",
     "live_stats",
     "mark_worker_unresponsive",
-    "outliers",
     "pause_key",
     "pause_queue",
     "pause_schedule",

@@ -1,7 +1,5 @@
 """The routes that show what changed and that correct a payload, without a browser."""
 
-from datetime import datetime
-
 import pytest
 from psycopg.conninfo import make_conninfo
 from serving import QUICK, serving
@@ -46,19 +44,6 @@ def test_figures_by_worker(gateway, queue, lost):
     assert outcomes == {queue: (0, 1), "second": (1, 0)}
 
 
-def test_a_lost_lease_is_an_outlier(gateway, queue, lost):
-    [note] = [row for row in gateway.get("/ui/outliers")["rows"] if row["queue"] == queue]
-    assert (note["kind"], note["job_type"]) == ("lost leases", "mail")
-
-
-def test_last_failures_are_the_newest_and_skip_other_queues(gateway, client, queue, orders):
-    client.enqueue_job(orders, singleton_key="later")
-    [job] = client.claim_job_batch("w", [orders])
-    client.fail_job(job.id, "no", job.lease_token, retryable=False)
-    [row] = gateway.get("/ui/last_failures", params={"queue": [queue, orders, "dropped"]})["rows"]
-    assert datetime.fromisoformat(row["failed_at"]) == client.get_dead_job(job.id).failed_at
-
-
 def test_repeated_and_untyped_jobs_are_found(gateway, client, queue, lost):
     other = client.enqueue_job(queue)
     for search, ids in {
@@ -84,14 +69,13 @@ def test_repeated_and_untyped_jobs_are_found(gateway, client, queue, lost):
         ("jobs?min_attempts=1.5", 400),
         ("jobs?lost_lease=yes", 400),
         ("jobs?untyped=true&type=mail", 400),
-        pytest.param("last_failures?" + "&".join(f"queue={n}" for n in range(21)), 400, id="many"),
     ],
 )
 def test_invalid_parameters_are_refused(gateway, path, status):
     assert gateway.status("GET", f"/ui/{path}") == status
 
 
-@pytest.mark.parametrize("path", ["job_types", "worker_stats", "outliers", "last_failures"])
+@pytest.mark.parametrize("path", ["job_types", "worker_stats"])
 def test_figures_need_the_monitor_role(guarded, path):
     assert "rows" in guarded.of("eye").get(f"/ui/{path}")
     assert guarded.of("till").status("GET", f"/ui/{path}") == 403
@@ -142,7 +126,6 @@ def test_a_restricted_role_keeps_to_its_queues(guarded, client, roles, queue, or
         client.grant_queue(roles["narrow"], queue, action)
     assert [row["queue"] for row in narrow.get("/ui/job_types")["rows"]] == [queue]
     assert narrow.get("/ui/worker_stats")["rows"] == []
-    assert narrow.get(f"/ui/last_failures?queue={orders}")["rows"] == []
     assert narrow.status("POST", correct, json={"payload": 1}) in (403, 404)
     for action in ("monitor", "operate"):
         client.revoke_queue(roles["narrow"], queue, action)

@@ -156,7 +156,7 @@ def test_the_assembler_runs_without_installed_packages(tmp_path: Path) -> None:
     version = _assemble.version(_assemble.source_root())
     built = {file.name for file in tmp_path.iterdir()}
     versions = {*_assemble.recorded_builds(_assemble.source_root()), version}
-    plain = {"install.sql", "upgrade.sql", "upgrade-from-0.1.0.sql", "roles.sql", "indexes.sql"}
+    plain = {"install.sql", "upgrade.sql", "roles.sql", "indexes.sql"}
     extension = {"pgbaton.control", f"pgbaton--{version}.sql", f"pgbaton--any--{version}.sql"}
     assert built == plain | extension | {f"pgbaton--{old}--any.sql" for old in versions}
     assert "\\quit" in (tmp_path / f"pgbaton--{version}.sql").read_text().splitlines()[0]

@@ -195,7 +195,7 @@ class InsightCalls(Caller):
         return self._rows(LiveStat, "estimate_live_stats", {}, queue=text(queue))
 
     def sample_queues(self) -> int:
-        """Records this minute's samples for `queue_history`, and refreshes `job_totals`.
+        """Records this minute's samples for `queue_history`.
 
         Returns:
             int: how many queues were sampled; those that have this minute's sample are skipped.

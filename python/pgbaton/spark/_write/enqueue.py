@@ -6,7 +6,7 @@ import sys
 import time
 import uuid
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Literal, TypeAlias
 
@@ -46,7 +46,7 @@ class Part:
     already: int
 
 
-@dataclass(frozen=True, init=False)
+@dataclass(frozen=True)
 class Enqueued:
     """What `enqueue` did."""
 
@@ -63,27 +63,6 @@ class Enqueued:
     """The same for each database that got rows."""
     seconds: float
     method: Method
-
-    def __init__(
-        self,
-        run_id: str,
-        inserted: int,
-        deduped: int,
-        already: int,
-        aside: int | tuple[Part, ...] = 0,
-        parts: tuple[Part, ...] | float | None = None,
-        seconds: float | Method | None = None,
-        method: Method | None = None,
-    ) -> None:
-        """`aside` is optional, also among positional arguments: `parts` may follow `already`."""
-        rest = [value for value in (aside, parts, seconds, method) if value is not None]
-        if isinstance(aside, Sequence):
-            rest.insert(0, 0)
-        if len(rest) != 4:
-            raise TypeError("Enqueued() requires parts, seconds and method, once each")
-        values = (run_id, inserted, deduped, already, *rest)
-        for field, value in zip(fields(Enqueued), values, strict=True):
-            object.__setattr__(self, field.name, value)
 
 
 def enqueue(

@@ -123,16 +123,6 @@ def test_bad_lanes_are_refused_and_nothing_is_stored(db, running, filter_id, lan
     assert states(db) == ["active", "active"]
 
 
-def test_is_asleep_is_still_accepted(db, running):
-    job = db.enqueue("q", "c")
-    assert db.rows(
-        "select id from pgbaton.report_and_claim('[]', 'w', completed_ids => %s::bigint[],"
-        " completed_tokens => %s::bigint[], max_wait => '30 s', is_asleep => true)"
-        " where kind = 'claimed'",
-        *(list(running), list(running.values())),
-    ) == [(job,)]
-
-
 @pytest.mark.parametrize("lanes", [3, 4])
 def test_jobs_of_more_lanes_than_it_has_slots_come_in_order(db, running, lanes):
     added = [db.enqueue("q", f"new {n}", job_type=f"type {n}") for n in range(lanes)]
