@@ -373,11 +373,15 @@ def _upgrade_body(root: Path, *, is_extension: bool) -> str:
         step("invalid_indexes"),
         *run(migrations),
         step("functions"),
-        step("renamed"),
         *run(replayed),
         step("comments"),
     ]
-    last = [step("own_grants"), step("end"), *([step("cleanup")] if is_extension else [])]
+    last = [
+        step("own_grants"),
+        step("check_idle"),
+        step("end"),
+        *([step("cleanup")] if is_extension else []),
+    ]
     return _wrapped(root, functions, parts) + "".join(last)
 
 

@@ -1,9 +1,5 @@
 -- Grants that restrict roles to some queues, and the audit log of operator actions.
 
-create sequence pgbaton.grant_seq as bigint;
-comment on sequence pgbaton.grant_seq is
-'Unused. Calls of earlier versions that run during an upgrade still read it.';
-
 create table pgbaton.queue_grant (
     queue_id integer not null references pgbaton.queue (id),
     role_name name not null,

@@ -21,6 +21,7 @@ CHECKOUT = _assemble.source_root()
 RELEASES = (CHECKOUT / "migrations" / "releases.txt").read_text().split()
 EARLIER = [release for release in RELEASES if release != _assemble.version(CHECKOUT)]
 LAST = EARLIER[-1]
+ONLINE = EARLIER[EARLIER.index("0.6.0") :]  # these upgrade while programs run
 FORMAT_1 = "0.1.0.dev0"  # the SQL of commit 0565f29
 MAIN_AFTER_RELEASE = "0.2.0.dev0"  # commit 2074259: the SQL of 0.1.0 under this version
 PSQL = shutil.which("psql", path=f"{embedded.default_bindir().path}:{os.environ['PATH']}") or "psql"

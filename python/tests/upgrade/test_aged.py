@@ -1,12 +1,10 @@
-"""A database with many daily partitions is upgraded under load, and ends up with none."""
-
-from concurrent.futures import ThreadPoolExecutor
+"""A database with many daily partitions keeps all of its jobs, and has no such partition left."""
 
 import daily_partitions
 import psycopg
 import pytest
 from invariants import assert_sound
-from load import Load, wait_until
+from load import wait_until
 from routes import FROM_MAIN, routes
 
 pytestmark = pytest.mark.slow
@@ -45,7 +43,7 @@ TOTALS = "select sum(completed), sum(failed_attempts) from pgbaton.job_totals(ma
 )
 def test_an_aged_database_upgrades_without_loss(route, days):
     dsn = route.install(route.old, "aged")
-    with psycopg.connect(dsn, autocommit=True) as conn, ThreadPoolExecutor(2) as threads:
+    with psycopg.connect(dsn, autocommit=True) as conn:
         conn.execute("set jit = off")
         conn.execute(QUEUES)
         for day in range(-20 - days, -20):
@@ -57,34 +55,14 @@ def test_an_aged_database_upgrades_without_loss(route, days):
         known = conn.execute(KNOWN, [last]).fetchall()
         assert len(known) == 33 * days
         assert conn.execute(daily_partitions.COUNT).fetchone()[0] > 4 * days
-        load = Load(dsn)
-
-        def days_left():
-            # A drop that found the tables in use rests for ten minutes.
-            conn.execute("delete from pgbaton.watermark where kind = 'days in use'")
-            assert "failed" not in conn.execute("select pgbaton.run_maintenance()").fetchone()[0]
-            left = "select count(*) from pgbaton._daily_partitions() where day < current_date - 2"
-            return conn.execute(left).fetchone()[0]
-
-        running = [threads.submit(role, 0) for role in (load.produce, load.work)]
-        try:
-            wait_until(lambda: len(load.completed) > 20, "jobs to be completed")
-            route.upgrade(dsn)
-            wait_until(lambda: days_left() == 0, "the old days to go")
-        finally:
-            load.stop.set()
-            for one in running:
-                one.result()
-        assert not load.refused
-
-        # The days that the earlier version had made ahead.
+        route.upgrade(dsn)
         conn.execute(CLOCK.format(24 * 20))
-        wait_until(lambda: days_left() + _partitions(conn) == 0, "all days to go")
+        wait_until(lambda: _partitions(conn) == 0, "all days to go")
         assert conn.execute(KNOWN, [last]).fetchall() == known
-        assert conn.execute(TOTALS).fetchone() == (30 * days + len(load.completed), days)
-        load.check(conn)
+        assert conn.execute(TOTALS).fetchone() == (30 * days, days)
         assert_sound(conn)
 
 
 def _partitions(conn):
+    conn.execute("select pgbaton.run_maintenance()")
     return conn.execute(daily_partitions.COUNT).fetchone()[0]

@@ -1,4 +1,4 @@
-"""From format 2 on, producers, workers and readers see no error during an upgrade."""
+"""From 0.6.0 on, producers, workers and readers see no error during an upgrade."""
 
 from concurrent.futures import ThreadPoolExecutor
 
@@ -7,9 +7,9 @@ import psycopg
 import pytest
 from invariants import assert_sound
 from load import Load, wait_until
-from routes import FROM_MAIN, TO_NEXT, routes
+from routes import TO_NEXT, routes
 
-from pgbaton import install
+from pgbaton import _assemble, install
 
 pytestmark = pytest.mark.slow
 
@@ -22,7 +22,7 @@ def is_blocked(observer, conn):
     return observer.execute(ask, [conn.info.backend_pid]).fetchone()[0]
 
 
-@routes(*FROM_MAIN, *(f"{release} plain" for release in frozen.EARLIER[1:]), *TO_NEXT)
+@routes(*(f"{release} plain" for release in frozen.ONLINE), *TO_NEXT)
 def test_no_call_fails_under_load(route):
     dsn = route.install(route.old, "busy")
     with psycopg.connect(dsn) as conn:
@@ -57,6 +57,25 @@ def test_no_call_fails_under_load(route):
         load.check(conn)
         assert_sound(conn)
         assert frozen.differences(frozen.facts(conn), route.fresh_facts()) == []
+
+
+@pytest.mark.parametrize("route", ["0.5.0 plain"], indirect=True)
+def test_a_database_before_0_6_is_not_upgraded_while_calls_wait(route):
+    dsn = route.install(route.old, "used")
+    with (
+        psycopg.connect(dsn, autocommit=True) as observer,
+        psycopg.connect(dsn, autocommit=True) as producer,
+        ThreadPoolExecutor(1) as threads,
+        psycopg.connect(dsn) as upgrader,
+    ):
+        observer.execute(QUEUES)
+        upgrader.execute("lock table pgbaton.queue")
+        call = threads.submit(producer.execute, "select pgbaton.enqueue_job('mail')")
+        wait_until(lambda: is_blocked(observer, producer), "the producer to wait")
+        with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match="Stop the programs"):
+            upgrader.execute(_assemble.upgrade_statements(route.tree).encode())
+        upgrader.rollback()
+        assert call.result().rowcount == 1
 
 
 @routes(TO_NEXT[0])
