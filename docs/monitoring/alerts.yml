@@ -1,6 +1,5 @@
 # Alert rules for Prometheus: rule_files in prometheus.yml. What to do is in docs/monitoring.md.
 # The database decides pgbaton_alarm, including how long a harm must last, so those rules need no threshold.
-# The second group stands in for them wherever an exporter does not report that verdict.
 groups:
   - name: pgbaton
     rules:
@@ -24,6 +23,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The exporter is down, or its scrapes time out.
+      - alert: PgbatonAlarmsMissing
+        expr: pgbaton_up == 1 unless pgbaton_alarms
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The exporter cannot read the alarms, so most rules are blind: pgbaton doctor."
       - alert: PgbatonJobsWait
         expr: max without (harm, kind) (pgbaton_alarm{kind=~"no worker|backlog|limit"})
         labels: {severity: warning}
@@ -106,97 +111,3 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Finished jobs of queue {{ $labels.queue }} have not been counted for an hour.
-
-  # Thresholds for an exporter without pgbaton_alarms: it or its database is older than these rules, its role may not
-  # call alarms(), or that call timed out. They know nothing of a queue's longest_wait.
-  - name: pgbaton-fallback
-    rules:
-      - alert: PgbatonJobsWait
-        expr: >-
-          (pgbaton_ready_wait_seconds > 600 unless pgbaton_queue_paused == 1)
-          and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        for: 5m
-        labels: {severity: warning, fallback: "true"}
-        annotations:
-          summary: A job of queue {{ $labels.queue }} has been ready for {{ $value | humanizeDuration }}.
-      - alert: PgbatonSlowToClaim
-        # Includes the time that jobs wait behind their key.
-        expr: >-
-          histogram_quantile(0.95, rate(pgbaton_job_wait_seconds_bucket[15m])) > 300
-          and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        for: 10m
-        labels: {severity: warning, fallback: "true"}
-        annotations:
-          summary: One in twenty jobs of queue {{ $labels.queue }} waits longer than {{ $value | humanizeDuration }}.
-      - alert: PgbatonNoWorkers
-        expr: >-
-          sum without (queue, state) (pgbaton_jobs{state="pending"}) > 0 and pgbaton_workers == 0
-          and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        for: 5m
-        labels: {severity: critical, fallback: "true"}
-        annotations:
-          summary: Jobs are ready and no worker has sent a heartbeat for two minutes.
-      - alert: PgbatonLeasesLost
-        # One worker that dies loses its jobs once; that is over in ten minutes.
-        expr: increase(pgbaton_lease_losses_total[10m]) > 10 and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        for: 15m
-        labels: {severity: warning, fallback: "true"}
-        annotations:
-          summary: Leases of queue {{ $labels.queue }} keep expiring while jobs run.
-      - alert: PgbatonAttemptsFail
-        # The 20 minutes cover the longest default delay between two attempts.
-        expr: >-
-          (increase(pgbaton_failed_attempts_total[20m]) > 5
-          > 4 * sum without (state) (increase(pgbaton_jobs_ended_total{state="completed"}[20m]))
-          unless pgbaton_queue_paused == 1)
-          and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        for: 5m
-        labels: {severity: critical, fallback: "true"}
-        annotations:
-          summary: "Nearly all attempts of queue {{ $labels.queue }} fail: pgbaton doctor."
-      - alert: PgbatonDeadLetters
-        expr: >-
-          sum without (state) (pgbaton_jobs{state="failed"} - min_over_time(pgbaton_jobs{state="failed"}[1h])) > 0
-          and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        labels: {severity: warning, fallback: "true"}
-        annotations:
-          summary: Queue {{ $labels.queue }} has new dead letters.
-      - alert: PgbatonJobsExpireAfterFailing
-        # The jobs that failed need not be those that expired.
-        expr: >-
-          increase(pgbaton_jobs_expired_total[15m]) > 0 and increase(pgbaton_failed_attempts_total[2h]) > 0
-          and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        labels: {severity: warning, fallback: "true"}
-        annotations:
-          summary: "Jobs of queue {{ $labels.queue }} fail, and some have missed their deadline: pgbaton stats."
-      - alert: PgbatonKeysBlocked
-        expr: pgbaton_longest_block_seconds > 300 and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        for: 1m
-        labels: {severity: warning, fallback: "true"}
-        annotations:
-          summary: A key of queue {{ $labels.queue }} has been blocked for {{ $value | humanizeDuration }}.
-      - alert: PgbatonJobsStuck
-        expr: >-
-          pgbaton_health_status{check=~"blocked jobs|paused jobs"} > 0
-          and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        for: 1h
-        labels: {severity: warning, fallback: "true"}
-        annotations:
-          summary: "There have been {{ $labels.check }} for an hour: pgbaton doctor."
-      - alert: PgbatonSnoozesHoldUpJobs
-        # An average, because the check can be ok for a moment between two snoozes.
-        expr: >-
-          avg_over_time(pgbaton_health_status{check="snoozed jobs"}[10m]) > 0.5
-          and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        for: 2m
-        labels: {severity: warning, fallback: "true"}
-        annotations:
-          summary: "Repeated snoozes hold up a key, tenant or queue: pgbaton doctor."
-      - alert: PgbatonScheduleOverdue
-        expr: >-
-          pgbaton_health_status{check="overdue schedules"} > 0
-          and on (job, instance) (pgbaton_up unless pgbaton_alarms)
-        for: 5m
-        labels: {severity: warning, fallback: "true"}
-        annotations:
-          summary: "The jobs of a schedule are not being enqueued: pgbaton doctor."

@@ -5,6 +5,7 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'pgbaton_up', values: '0x10'}
+      - {series: 'pgbaton_up{instance="slow"}', values: '1x10'}
       - {series: 'pgbaton_read_only', values: '1x10'}
       - {series: 'pgbaton_stale_workers', values: '2x10'}
       - {series: 'pgbaton_blocked_key_retries{queue="orders"}', values: '11x10'}
@@ -32,6 +33,9 @@ tests:
       - eval_time: 30m
         alertname: PgbatonMetricsMissing
         exp_alerts: [{exp_labels: {severity: critical}, exp_annotations: {summary: "The exporter is down, or its scrapes time out."}}]
+      - eval_time: 8m
+        alertname: PgbatonAlarmsMissing
+        exp_alerts: [{exp_labels: {severity: critical, instance: slow}, exp_annotations: {summary: "The exporter cannot read the alarms, so most rules are blind: pgbaton doctor."}}]
       - eval_time: 8m
         alertname: PgbatonStaleWorkers
         exp_alerts: [{exp_labels: {severity: warning}, exp_annotations: {summary: "2 workers hold jobs and send no heartbeats."}}]
@@ -81,58 +85,6 @@ tests:
       - expr: ALERTS{alertstate="firing", alertname!~"PgbatonMetricsMissing"}
         eval_time: 20m
         exp_samples: []
-  # Two exporters report the same figures. Thresholds apply only to the one that lacks the verdict.
-  - interval: 1m
-    input_series:
-      - {series: 'pgbaton_up{instance="old"}', values: '1x70'}
-      - {series: 'pgbaton_ready_wait_seconds{instance="old",queue="q"}', values: '700x70'}
-      - {series: 'pgbaton_job_wait_seconds_bucket{instance="old",queue="q",le="600"}', values: '0x70'}
-      - {series: 'pgbaton_job_wait_seconds_bucket{instance="old",queue="q",le="+Inf"}', values: '0+5x70'}
-      - {series: 'pgbaton_jobs{instance="old",queue="q",state="pending"}', values: '3x70'}
-      - {series: 'pgbaton_jobs{instance="old",queue="q",state="failed"}', values: '0+1x70'}
-      - {series: 'pgbaton_workers{instance="old"}', values: '0x70'}
-      - {series: 'pgbaton_lease_losses_total{instance="old",queue="q"}', values: '0+2x70'}
-      - {series: 'pgbaton_failed_attempts_total{instance="old",queue="q"}', values: '0+5x70'}
-      - {series: 'pgbaton_jobs_ended_total{instance="old",queue="q",state="completed"}', values: '0+1x70'}
-      - {series: 'pgbaton_jobs_expired_total{instance="old",queue="q"}', values: '0+1x70'}
-      - {series: 'pgbaton_longest_block_seconds{instance="old",queue="q"}', values: '400x70'}
-      - {series: 'pgbaton_health_status{instance="old",check="paused jobs"}', values: '1x70'}
-      - {series: 'pgbaton_health_status{instance="old",check="snoozed jobs"}', values: '1x70'}
-      - {series: 'pgbaton_health_status{instance="old",check="overdue schedules"}', values: '1x70'}
-      - {series: 'pgbaton_health_status{instance="old",check="sequences"}', values: '2x70'}
-      - {series: 'pgbaton_up{instance="new"}', values: '1x70'}
-      - {series: 'pgbaton_ready_wait_seconds{instance="new",queue="q"}', values: '700x70'}
-      - {series: 'pgbaton_job_wait_seconds_bucket{instance="new",queue="q",le="600"}', values: '0x70'}
-      - {series: 'pgbaton_job_wait_seconds_bucket{instance="new",queue="q",le="+Inf"}', values: '0+5x70'}
-      - {series: 'pgbaton_jobs{instance="new",queue="q",state="pending"}', values: '3x70'}
-      - {series: 'pgbaton_jobs{instance="new",queue="q",state="failed"}', values: '0+1x70'}
-      - {series: 'pgbaton_workers{instance="new"}', values: '0x70'}
-      - {series: 'pgbaton_lease_losses_total{instance="new",queue="q"}', values: '0+2x70'}
-      - {series: 'pgbaton_failed_attempts_total{instance="new",queue="q"}', values: '0+5x70'}
-      - {series: 'pgbaton_jobs_ended_total{instance="new",queue="q",state="completed"}', values: '0+1x70'}
-      - {series: 'pgbaton_jobs_expired_total{instance="new",queue="q"}', values: '0+1x70'}
-      - {series: 'pgbaton_longest_block_seconds{instance="new",queue="q"}', values: '400x70'}
-      - {series: 'pgbaton_health_status{instance="new",check="paused jobs"}', values: '1x70'}
-      - {series: 'pgbaton_health_status{instance="new",check="snoozed jobs"}', values: '1x70'}
-      - {series: 'pgbaton_health_status{instance="new",check="overdue schedules"}', values: '1x70'}
-      - {series: 'pgbaton_health_status{instance="new",check="sequences"}', values: '2x70'}
-      - {series: 'pgbaton_alarms{instance="new"}', values: '0x70'}
-    promql_expr_test:
-      - expr: count by (alertname, instance, queue, check) (ALERTS{alertstate="firing"})
-        eval_time: 65m
-        exp_samples:
-          - {labels: '{alertname="PgbatonJobsWait",instance="old",queue="q"}', value: 1}
-          - {labels: '{alertname="PgbatonLeasesLost",instance="old",queue="q"}', value: 1}
-          - {labels: '{alertname="PgbatonAttemptsFail",instance="old",queue="q"}', value: 1}
-          - {labels: '{alertname="PgbatonDeadLetters",instance="old",queue="q"}', value: 1}
-          - {labels: '{alertname="PgbatonJobsExpireAfterFailing",instance="old",queue="q"}', value: 1}
-          - {labels: '{alertname="PgbatonKeysBlocked",instance="old",queue="q"}', value: 1}
-          - {labels: '{alertname="PgbatonSlowToClaim",instance="old",queue="q"}', value: 1}
-          - {labels: '{alertname="PgbatonNoWorkers",instance="old"}', value: 1}
-          - {labels: '{alertname="PgbatonJobsStuck",instance="old",check="paused jobs"}', value: 1}
-          - {labels: '{alertname="PgbatonSnoozesHoldUpJobs",instance="old",check="snoozed jobs"}', value: 1}
-          - {labels: '{alertname="PgbatonScheduleOverdue",instance="old",check="overdue schedules"}', value: 1}
-          - {labels: '{alertname="PgbatonUnhealthy",instance="old",check="sequences"}', value: 1}
   # A session of the exporter that began before the database became read-only can still write.
   - interval: 1m
     input_series:
