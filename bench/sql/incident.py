@@ -1,4 +1,4 @@
-"""Server CPU of health() and of a scrape of the exporter during a backlog, beside earlier releases.
+"""Server CPU of health() and of a scrape of the exporter during a backlog, beside the last release.
 
     .venv/bin/python -m bench.sql.incident
 
@@ -31,7 +31,7 @@ from bench.server import SETTINGS, Connection
 from pgbaton import embedded
 
 PYTHON = Path(__file__).resolve().parents[2] / "python"
-RELEASES = ("0.4.0", "0.5.0")
+RELEASES = (PYTHON.parent / "migrations/releases.txt").read_text().split()[-1:]
 AIMS = {"health": 2, "scrape": 3}
 JOB_TYPES = 3
 CAPACITY = 10

@@ -8,7 +8,6 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from bench.server import Bench, Cost
-from bench.sql.key_loads import install_release
 
 
 class Shape(NamedTuple):
@@ -18,7 +17,6 @@ class Shape(NamedTuple):
     keys: int
     batch_size: int
     key_batch_size: int | None
-    on_release: bool = False
 
 
 def fill(bench: Bench, database: str, shape: Shape) -> None:
@@ -61,8 +59,6 @@ def drain(bench: Bench, database: str, shape: Shape) -> None:
 def cost(bench: Bench, shape: Shape) -> Cost:
     """The cost of draining, with the WAL of the enqueue added."""
     with bench.database() as database:
-        if shape.on_release:
-            install_release(bench, database)
         filled = bench.measure(database, shape.jobs, partial(fill, bench, database, shape))
         drained = bench.measure(database, shape.jobs, partial(drain, bench, database, shape))
     return drained._replace(wal_bytes=filled.wal_bytes + drained.wal_bytes)
@@ -96,7 +92,6 @@ def run(bench: Bench) -> bool:
             "batches_of_10": Shape(keys, keys, 100, 10),
         },
         "key_batches_ten_jobs_a_key": {
-            "release_0_1_0": Shape(10 * keys, keys, 100, None, on_release=True),
             "single": Shape(10 * keys, keys, 100, None),
             "batches_of_10": Shape(10 * keys, keys, 100, 10),
         },

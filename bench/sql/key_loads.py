@@ -2,24 +2,18 @@
 
 from __future__ import annotations
 
-import shutil
 import statistics
-import subprocess
-import sys
-import tempfile
 import threading
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from pathlib import Path
 from typing import Any, NamedTuple
 
 import psycopg
 
 from bench.server import Bench, Cost
 
-RELEASE = Path(__file__).resolve().parents[2] / "python/tests/upgrade/releases/0.1.0.tar.xz"
 OPEN_SECONDS = 0.02  # the application's own work in each transaction
 ENQUEUE = "select pgbaton.enqueue_job(%s, singleton_key => %s)"
 WAITING = "select from pg_stat_activity where wait_event in ('advisory', 'transactionid', 'tuple')"
@@ -94,18 +88,6 @@ def web_transactions(bench: Bench, connections: int, jobs: int) -> dict[str, Any
     }
 
 
-def install_release(bench: Bench, database: str) -> None:
-    """Replaces the schema with that of 0.1.0, which keeps no rows for keys."""
-    script = "import sys, pgbaton.install; pgbaton.install.install(sys.argv[1])"
-    with bench.connect(database) as conn, tempfile.TemporaryDirectory() as folder:
-        conn.execute("drop schema pgbaton cascade")
-        shutil.unpack_archive(RELEASE, folder)
-        dsn = bench.server.dsn(dbname=database)
-        subprocess.run([sys.executable, "-c", script, dsn], cwd=folder, check=True)
-        assert conn.execute("select pgbaton.version()").fetchone() == ("0.1.0",)
-        conn.execute("select pgbaton.create_fifo_queue('ordered')")
-
-
 def import_keys(bench: Bench, database: str, keys: int) -> None:
     """One empty job for each key, in batches of 1,000 and one transaction."""
     with bench.connect(database) as conn, conn.transaction():
@@ -118,13 +100,10 @@ def import_keys(bench: Bench, database: str, keys: int) -> None:
             )
 
 
-def new_keys(bench: Bench, keys: int) -> tuple[list[Cost], list[Cost]]:
-    """The cost of importing new keys with this build, alternating with release 0.1.0."""
-    ours: list[Cost] = []
-    released: list[Cost] = []
-    for costs in [ours, released] * bench.runs:
+def new_keys(bench: Bench, keys: int) -> list[Cost]:
+    """The cost of importing new keys, in each run."""
+    costs = []
+    for _ in range(bench.runs):
         with bench.database() as database:
-            if costs is released:
-                install_release(bench, database)
             costs.append(bench.measure(database, keys, partial(import_keys, bench, database, keys)))
-    return ours, released
+    return costs
