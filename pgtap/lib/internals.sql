@@ -175,20 +175,6 @@ begin
 end;
 $$;
 
--- Adds or drops the index of jobs by key, which the daily partitions of an upgraded database lack.
-create or replace function tap.set_key_index(is_present boolean)
-returns void
-language plpgsql volatile
-as $$
-begin
-    if is_present then
-        create index job_key_idx on pgbaton.job_default (singleton_key, id) where singleton_key is not null;
-    else
-        drop index pgbaton.job_key_idx;
-    end if;
-end;
-$$;
-
 -- Makes the counts of job_totals out of date. It counts again from next_at on.
 create or replace function tap.outdate_totals(next_at timestamptz default '-infinity')
 returns void

@@ -18,12 +18,11 @@ released: where scans of baton_release start.
 due, lease: no job is due, or no lease expires, before value.
 sweep, maintenance: when the periodic sweep, or run_maintenance, last ran.
 clock: the latest time that the clock showed before it was set back.
-empty day: the daily partitions of one day are empty as of transaction below_xid.
 Other kinds: where a cleanup task stopped, or when it last ran.';
 comment on column pgbaton.watermark.kind is 'What the value means; see the comment on the table.';
 comment on column pgbaton.watermark.lane_id is
-'lane: the lane. turn: the ring, or for joint turns their queue. clock: 1 once the stored times were repaired. empty
-day: days since 1970. A cleanup task: its queue, if any. Otherwise 0.';
+'lane: the lane. turn: the ring, or for joint turns their queue. clock: 1 once the stored times were repaired.
+A cleanup task: its queue, if any. Otherwise 0.';
 comment on column pgbaton.watermark.value is 'The bound: a position, an id, or microseconds since 1970.';
 comment on column pgbaton.watermark.below_xid is
 'The bound is valid once every transaction below this id has finished.';

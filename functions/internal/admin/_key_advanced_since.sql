@@ -1,6 +1,5 @@
 -- Whether a job ahead of this holder of a key has finished or failed since began_at, so that the holder was still
 -- waiting then. Reads the key's jobs with the nearest ids on both sides, because ids are only roughly in order.
--- Without the index on keys the answer is yes, which keeps a bulk action from going through a whole key.
 create or replace function pgbaton._key_advanced_since(
     queue_id integer, held_key text, job_id bigint, began_at timestamptz, at timestamptz
 )
@@ -16,8 +15,6 @@ begin
         where e.job_id = _key_advanced_since.job_id and not pgbaton._is_since(e.failed_at, began_at, at)
     ) then
         return false;  -- it had already run
-    elsif not pgbaton._has_key_index() then
-        return true;
     end if;
     return exists (
         select

@@ -119,8 +119,6 @@ as $$
             'A key had several jobs at once'),
         ('clock', null, null, null, null, null,
             'The server''s clock was set back'),
-        ('partitions', null, null, null, 'run_maintenance', null,
-            'Daily partitions of an earlier version remain'),
         ('setting', 'warning', false, null, null, null,
             'The parameter `pgbaton.longest_wait` is not a positive interval.'),
         ('past failures', 'info', false, null, null, null,

@@ -9,15 +9,12 @@ declare
     v_key constant text := filter ->> 'singleton_key';
     v_states constant jsonb := coalesce(filter -> 'states', '[]');
     v_unfinished constant jsonb := jsonb '["waiting", "pending", "active", "retry", "unknown_retry", "cancelling"]';
-    v_max_scanned constant integer := 25000;
     v_max_matches constant integer := 500;
     v_max_stored constant integer := 4096;
-    v_is_indexed constant boolean := pgbaton._has_key_index();
-    v_scanned bigint;
 begin
     if v_states <> '[]' and v_states <@ (v_unfinished || '"failed"') then
         job_ids := case when v_states <@ v_unfinished then pgbaton._live_ids_of_key(queue_ids, v_key) end;
-        if job_ids is null and v_is_indexed then
+        if job_ids is null then
             -- The index also holds the key's history. If that is long, scanning the live jobs is the safer choice.
             job_ids := array(select k.id from pgbaton.job as k where k.singleton_key = v_key limit v_max_stored);
             job_ids := case when cardinality(job_ids) < v_max_stored then job_ids end;
@@ -25,38 +22,22 @@ begin
         return;
     end if;
     -- Ordered by key as well, so that the planner cannot prefer the primary key.
-    if v_is_indexed and oldest_first then
+    if oldest_first then
         job_ids := array(
             select k.id from pgbaton.job as k
             where (k.singleton_key, k.id) > (v_key, start) and k.singleton_key <= v_key
             order by k.singleton_key, k.id
             limit v_max_matches + 1
         );
-    elsif v_is_indexed then
+    else
         job_ids := array(
             select k.id from pgbaton.job as k
             where (k.singleton_key, k.id) < (v_key, start) and k.singleton_key >= v_key
             order by k.singleton_key desc, k.id desc
             limit v_max_matches + 1
         );
-    -- Without the index, one pass along the primary key of job costs far less than a lookup for each range of history.
-    elsif oldest_first then
-        select count(*), max(j.id), array_agg(j.id order by j.id) filter (where j.singleton_key = v_key)
-        into v_scanned, last_id, job_ids
-        from (
-            select k.id, k.singleton_key from pgbaton.job as k where k.id > start order by k.id limit v_max_scanned
-        ) as j;
-    else
-        select count(*), min(j.id), array_agg(j.id order by j.id desc) filter (where j.singleton_key = v_key)
-        into v_scanned, last_id, job_ids
-        from (
-            select k.id, k.singleton_key from pgbaton.job as k where k.id < start order by k.id desc limit v_max_scanned
-        ) as j;
     end if;
-    last_id := case
-        when cardinality(job_ids) > v_max_matches then job_ids[v_max_matches]
-        when v_scanned = v_max_scanned then last_id
-    end;
+    last_id := case when cardinality(job_ids) > v_max_matches then job_ids[v_max_matches] end;
     job_ids := coalesce(job_ids[:v_max_matches], '{}');
 end;
 $$;

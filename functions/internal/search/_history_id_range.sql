@@ -32,12 +32,6 @@ begin
             limit 1
         ) as hi
         from stored as s
-        union all
-        select
-            (select min(h.lo) from pgbaton.job_history as h where h.day = p.day),
-            (select h.hi from pgbaton.job_history as h where h.day = p.day order by h.lo desc limit 1)
-        from pgbaton._daily_partitions() as p
-        where p.parent = 'job_history' and p.day between first_day and last_day
     ) as e;
 end;
 $$;

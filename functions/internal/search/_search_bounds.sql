@@ -1,6 +1,5 @@
--- Translates the times in a filter into bounds on the column day and on job ids. The bounds cover jobs that were moved
--- out of legacy daily partitions, which are stored under their _moved_day. Reads all live spans if the filter limits
--- the days; otherwise only its last_id bounds the ids.
+-- Translates the times in a filter into bounds on the column day and on job ids. Reads all live spans if the filter
+-- limits the days; otherwise only its last_id bounds the ids.
 create or replace function pgbaton._search_bounds(filter jsonb)
 returns pgbaton.search_bounds
 language plpgsql stable
@@ -12,11 +11,8 @@ declare
         pgbaton._day((filter ->> 'created_before')::timestamptz),
         pgbaton._day((filter ->> 'ended_before')::timestamptz), 'infinity'
     );
-    v_first_moved constant date := pgbaton._moved_day(greatest(v_first, '2000-01-01'));
-    v_last_moved constant date := pgbaton._moved_day(least(greatest(v_last, '1999-01-01'), '2900-01-01'));
     v_bounds pgbaton.search_bounds;
     v_stored record;
-    v_moved record;
 begin
     v_bounds.first_day := v_first;
     v_bounds.last_day := v_last;
@@ -25,16 +21,12 @@ begin
         return v_bounds;
     end if;
     v_stored := pgbaton._history_id_range(v_first, v_last);
-    v_moved := pgbaton._history_id_range(v_first_moved, v_last_moved);
-    if v_moved.first_id is not null then
-        v_bounds.first_day := least(v_first, v_first_moved);
-    end if;
     select
-        least(min(s.lo), v_stored.first_id, v_moved.first_id, 9223372036854775807),
-        least(greatest(max(s.hi), v_stored.last_id, v_moved.last_id, 0), v_bounds.last_id)
+        least(min(s.lo), v_stored.first_id, 9223372036854775807),
+        least(greatest(max(s.hi), v_stored.last_id, 0), v_bounds.last_id)
     into v_bounds.first_id, v_bounds.last_id
     from pgbaton.span as s
-    where s.day between v_first and v_last or s.day between v_first_moved and v_last_moved;
+    where s.day between v_first and v_last;
     return v_bounds;
 end;
 $$;

@@ -1,10 +1,8 @@
 """A database with many daily partitions keeps all of its jobs, and has no such partition left."""
 
-import daily_partitions
 import psycopg
 import pytest
 from invariants import assert_sound
-from load import wait_until
 from routes import FROM_MAIN, routes
 
 pytestmark = pytest.mark.slow
@@ -34,6 +32,9 @@ KNOWN = """
         j.attempt, j.finished_at, (select r.result from pgbaton.job_report as r where r.job_id = j.id)
     from pgbaton.jobs as j where j.id <= %s order by j.id
 """  # noqa: E501
+PARTITIONS = "select count(*) from pg_tables where tablename ~ '^job.*_[0-9]{8}$'"
+WRITTEN = "select lo, coalesce(first_xid::xid, {})::text from pgbaton.job_history order by lo"
+MOVE = "select pgbaton._move_jobs(now(), pgbaton._day(now()), %s::bigint[])"
 TOTALS = "select sum(completed), sum(failed_attempts) from pgbaton.job_totals(max_age => '0')"
 
 
@@ -54,15 +55,30 @@ def test_an_aged_database_upgrades_without_loss(route, days):
         [(last,)] = conn.execute("select max(id) from pgbaton.job")
         known = conn.execute(KNOWN, [last]).fetchall()
         assert len(known) == 33 * days
-        assert conn.execute(daily_partitions.COUNT).fetchone()[0] > 4 * days
+        assert conn.execute(PARTITIONS).fetchone()[0] > 4 * days
+        written = conn.execute(WRITTEN.format("xmin")).fetchall()
         route.upgrade(dsn)
-        conn.execute(CLOCK.format(24 * 20))
-        wait_until(lambda: _partitions(conn) == 0, "all days to go")
+        assert conn.execute(WRITTEN.format("first_xid::xid")).fetchall() == written
+        assert conn.execute(PARTITIONS).fetchone() == (0,)
         assert conn.execute(KNOWN, [last]).fetchall() == known
         assert conn.execute(TOTALS).fetchone() == (30 * days, days)
         assert_sound(conn)
 
 
-def _partitions(conn):
-    conn.execute("select pgbaton.run_maintenance()")
-    return conn.execute(daily_partitions.COUNT).fetchone()[0]
+@routes("0.8.0 plain")
+def test_jobs_that_maintenance_had_moved_get_their_day_back(route):
+    dsn = route.install(route.old, "moved")
+    today = """select job_ids from pgbaton.find_jobs(
+        jsonb_build_object('created_after', now() - interval '1 hour'), 1000
+    )"""
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        conn.execute(QUEUES)
+        conn.execute(A_DAY.format(day=0))
+        [(ids,)] = conn.execute(today)
+        conn.execute(MOVE, [sorted(ids)])
+        assert conn.execute("select from pgbaton.job where day < '1500-01-01'").rowcount == 33
+        known = conn.execute(KNOWN, [max(ids)]).fetchall()
+        route.upgrade(dsn)
+        assert conn.execute(today).fetchone() == (ids,)
+        assert conn.execute(KNOWN, [max(ids)]).fetchall() == known
+        assert_sound(conn)

@@ -1,6 +1,5 @@
 """A real subscriber follows a publication for all tables, and can take over."""
 
-import daily_partitions
 import frozen
 import psycopg
 import pytest
@@ -48,7 +47,6 @@ def test_a_subscriber_follows_keeps_grants_and_takes_over(server, via_root):
         install(here)
         with psycopg.connect(here, autocommit=True) as conn:
             conn.execute("create table orders (day integer primary key)")
-            daily_partitions.add_today(conn)  # the subscriber keeps these
         admin.execute(f"create database {name}_b template {name}_a")
     with (
         psycopg.connect(here, autocommit=True) as source,
@@ -117,7 +115,7 @@ def test_upgrading_and_monitoring_leave_a_subscriber_equal_to_its_publisher(serv
     here, there = server.dsn(dbname="earlier_a"), server.dsn(dbname="earlier_b")
     with psycopg.connect(server.dsn(), autocommit=True) as admin:
         admin.execute("create database earlier_a")
-        scripts = frozen.install_scripts(frozen.MAIN_AFTER_RELEASE, tmp_path)
+        scripts = frozen.install_scripts("0.2.0", tmp_path)
         frozen.run_script(here, scripts / "install.sql")
         admin.execute("create database earlier_b template earlier_a")
         admin.execute("alter system set wal_retrieve_retry_interval = '100ms'")

@@ -74,9 +74,6 @@ def test_every_function_works_in_an_extension(
     put_in(dsn, scripts, is_extension=True)
     with Client(dsn) as client:
         call_everything(client)
-        checks = {check.check_name: check for check in client.health()}
-    assert checks["partitions"].status == "ok"
-    assert "no daily partitions" in checks["partitions"].detail
 
 
 @pytest.fixture

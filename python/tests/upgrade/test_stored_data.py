@@ -119,6 +119,7 @@ def test_everything_reads_the_same(upgraded):
     [(states,)] = conn.execute("select enum_range(null::pgbaton.job_state)::text[]")
     assert {row.get("state") for row in before} >= set(states)
     for was, now in zip(before, read(conn), strict=True):
+        was.pop("first_xid", None)  # a row that is moved gets its xmin there
         assert {name: now[name] for name in was} == was
     assert_sound(conn)
 

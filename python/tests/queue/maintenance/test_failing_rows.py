@@ -14,9 +14,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import daily_partitions
 import pytest
-from load import wait_until
 from sessions import Clock, Session
 
 pytestmark = pytest.mark.slow
@@ -226,7 +224,7 @@ WITHOUT_ROWS = {
     "retention": "tries each batch by itself",
     "orphans": "tries each page by itself",
 }
-NOT_NEGLECTED = {"jobs of old days", "days", "idle lanes"}
+NOT_NEGLECTED = {"idle lanes"}
 """They have rows, but none in this database: see test_retention.py."""
 
 
@@ -299,46 +297,6 @@ def test_a_locked_row_stops_no_other(neglected: Session, open_session: Open, ful
     print(f"{len(chosen)} rows that are locked")
     assert locked > len(chosen) // 2
     assert not wrong, "\n".join(wrong)
-
-
-EVENT = """
-    create function public.refuse_table() returns event_trigger language plpgsql as $$
-    begin
-        if exists (select from {objects}() as o where o.object_identity ~ '{name}$') then
-            raise exception using errcode = 'P0001', message = 'a bad table';
-        end if;
-    end
-    $$;
-    create event trigger refuse_table on {event} execute function public.refuse_table();
-"""
-
-
-def test_a_table_that_cannot_be_dropped_stops_no_other(db: Session, clock: Clock) -> None:
-    """An event trigger of somebody refuses it; the other days go."""
-    clock.skip_midnight()
-    names = []
-    for _ in range(3):
-        names.append(daily_partitions.add_today(db.conn))
-        clock.advance("1 day")
-    clock.advance("20 days")
-    db.rows("select pgbaton._run_task('jobs of old days', pgbaton._now(), '{}')")
-    droppable = "select cardinality(pgbaton._droppable_days(pgbaton._now()))"
-    wait_until(lambda: db.one(droppable) == 3, "older transactions to end")
-    db.begin()
-    # Against autovacuum, for which a drop does not wait.
-    db.rows("lock table pgbaton.job, pgbaton.job_history, pgbaton.job_report, pgbaton.job_error")
-    db.conn.execute(
-        EVENT.format(
-            objects="pg_event_trigger_dropped_objects",
-            name=f"job_report_{names[1]}",
-            event="sql_drop",
-        )
-    )
-    done = db.one("select pgbaton.run_maintenance()")
-    db.rollback()
-    daily_partitions.drop_all(db.conn)
-    assert [one.replace("-", "") for one in done["failed"]] == [f'days "{names[1]}"']
-    assert done["days_dropped"] == 2
 
 
 def test_a_key_that_cannot_advance_stops_no_other(neglected: Session) -> None:

@@ -2,26 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
-import daily_partitions
 import pytest
 from load import wait_until
 from sessions import Clock, Session
 
 Open = Callable[[], Session]
 Sound = Callable[[], None]
-
-
-@pytest.fixture
-def day(db: Session, clock: Clock) -> Iterator[str]:
-    """Noon of a day that has the partitions of an earlier version, as yyyymmdd."""
-    db.rows(
-        "update public.clock set instant = date_trunc('day', instant, 'UTC')"
-        " + interval '1 day 12 hours'"
-    )
-    yield daily_partitions.add_today(db.conn)
-    daily_partitions.drop_all(db.conn)
 
 
 def maintain(session: Session) -> dict[str, int]:
@@ -34,137 +22,6 @@ def run_all(worker: Session) -> list[int]:
         assert worker.complete(claimed) == ["ok"]
         ran += claimed
     return ran
-
-
-def until_dropped(db: Session, clock: Clock) -> None:
-    """An autovacuum, or a transaction of another database, may put it off."""
-
-    def again() -> bool:
-        clock.advance("11 minutes")
-        assert "failed" not in maintain(db)
-        return db.one(daily_partitions.COUNT) == 0
-
-    wait_until(again, "the day goes")
-
-
-def exists(db: Session, table: str) -> bool:
-    return db.one("select to_regclass(%s) is not null", f"pgbaton.{table}")
-
-
-LONG_TRANSACTIONS = {
-    "reads a job": "select count(*) from pgbaton.job",
-    "reads history": "select count(*) from pgbaton.job_history",
-    "looks at a job": "select (pgbaton.get_job(%s)).id",
-    "reads reports": "select count(*) from pgbaton.job_report",
-    "reads errors": "select count(*) from pgbaton.job_error",
-}
-
-
-@pytest.mark.parametrize("what", LONG_TRANSACTIONS)
-def test_a_long_transaction_delays_the_drop_but_not_retention(
-    open_session, db, clock, day, sound, what
-):
-    db.rows("select pgbaton.create_queue('q', retention => '3 days')")
-    jobs = db.enqueue_batch("q", 20)
-    db.complete(db.claim("q", 19))
-    clock.advance("4 days")
-    reader = open_session()
-    reader.begin()
-    query = LONG_TRANSACTIONS[what]
-    reader.rows(query, *([jobs[19]] * query.count("%s")))
-    for _ in range(2):
-        done = maintain(db)
-        assert (done["days_dropped"], done.get("failed")) == (0, None)
-    assert exists(db, f"job_{day}")
-    assert db.rows("select id from pgbaton.job") == [(jobs[19],)]
-    reader.commit()
-    until_dropped(db, clock)
-    sound()
-    assert list(db.claim("q")) == [jobs[19]]
-
-
-def test_a_drop_backs_off_when_the_tables_are_in_use(open_session, db, clock, day):
-    """Every try holds up others for 50 ms."""
-    clock.advance("16 days")
-    reader = open_session()
-    reader.begin()
-    reader.rows("lock table only pgbaton.job in access share mode")
-    tried = "select count(*) from pgbaton.watermark where kind = 'days in use'"
-    wait_until(lambda: maintain(db) and db.one(tried), "a try")
-    reader.commit()
-    assert maintain(db)["days_dropped"] == 0
-    until_dropped(db, clock)
-
-
-@pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
-def test_an_older_snapshot_sees_every_job_while_its_day_is_removed(
-    open_session, db, clock, day, isolation
-):
-    db.rows("select pgbaton.create_queue('q', retention => '1 day')")
-    jobs = db.enqueue_batch("q", 20)
-    db.complete(db.claim("q", 19))
-    clock.advance("3 days")
-    reader = open_session()
-    reader.begin_with_snapshot(isolation)  # and no lock on a table of jobs
-    for _ in range(3):
-        clock.advance("11 minutes")
-        assert maintain(db)["days_dropped"] == 0
-    assert db.rows("select id from pgbaton.jobs") == [(jobs[19],)]
-    assert reader.rows("select id from pgbaton.jobs order by id") == [(job,) for job in jobs]
-    reader.commit()
-    until_dropped(db, clock)
-
-
-def test_a_job_committed_while_its_partition_is_dropped_is_kept(
-    open_session, db, clock, day, sound
-):
-    db.rows("select pgbaton.create_queue('q', retention => '0')")
-    producer = open_session()
-    producer.begin()
-    job = producer.enqueue("q")
-    clock.advance("1 day")
-    maintain(db)
-    assert db.one("select count(*) from pgbaton.watermark where kind = 'empty day'") == 1
-    producer.commit()
-    until_dropped(db, clock)
-    sound()
-    assert list(db.claim("q")) == [job]
-
-
-def test_jobs_finished_while_their_partition_is_dropped_keep_their_history(
-    open_session, db, clock, day, sound
-):
-    db.rows("select pgbaton.create_queue('q', retention => '1 day', lease => '30 days')")
-    jobs = db.enqueue_batch("q", 100)
-    db.complete(db.claim("q", 95))
-    late = db.claim("q", 5)
-    clock.advance("3 days")
-    worker = open_session()
-    worker.begin()
-    assert worker.complete(late) == ["ok"] * 5
-    maintain(db)
-    worker.commit()
-    until_dropped(db, clock)
-    sound()
-    assert db.rows("select id, state::text from pgbaton.finished_jobs order by id") == [
-        (job, "completed") for job in jobs[95:]
-    ]
-
-
-def test_a_claim_skips_jobs_that_are_being_moved_and_gets_them_afterwards(
-    open_session, db, clock, day, sound
-):
-    db.rows("select pgbaton.create_fifo_queue('q')")
-    jobs = [db.enqueue("q", "k") for _ in range(2)]
-    clock.advance("16 days")
-    keeper = open_session()
-    keeper.begin()
-    maintain(keeper)
-    db.never_waits()
-    assert db.claim("q") == {}
-    keeper.commit()
-    assert run_all(db) == jobs
-    sound()
 
 
 def test_retention_blocks_no_producer_or_worker(open_session, db, clock, sound):

@@ -8,7 +8,6 @@ row that exceeds it raises what the timeout raises.
 
 import re
 
-import daily_partitions
 import pytest
 
 pytestmark = pytest.mark.slow
@@ -88,10 +87,6 @@ BACKLOGS = {
     "orphans": (
         f"{JOBS} delete from pgbaton.span; {LATER}",
         "pgbaton.job where day < pgbaton._day(pgbaton._now())",
-    ),
-    "jobs of old days": (
-        f"{JOBS} {LATER}",
-        "pgbaton.job where tableoid <> 'pgbaton.job_default'::regclass",
     ),
     "samples": (
         f"select pgbaton.create_queue('q' || n) {EACH}",
@@ -279,8 +274,6 @@ def test_every_step_has_a_case(db):
 @pytest.mark.parametrize("case", BACKLOGS)
 def test_repeated_calls_finish_a_backlog_and_reach_the_other_steps(db, clock, case):
     make, remaining = BACKLOGS[case]
-    if case == "jobs of old days":
-        daily_partitions.add_today(db.conn)
     db.conn.execute(make)
     db.rows("select pgbaton.create_schedule('tick', 'other', '@every 1s')")
     db.conn.execute(TIMEOUT)

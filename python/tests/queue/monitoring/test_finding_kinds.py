@@ -184,8 +184,6 @@ READINGS = {
     "dead rows": (SERVER, "sum(t.n_dead_tup)", "10000001"),
     "prepared transactions": (SERVER, "pg_prepared_xacts as p", "(select 'g' as gid,"
         " at - interval '61 minutes' as prepared, current_database() as database) as p"),
-    "partitions": ("_health_of_storage", "pgbaton._daily_partitions()",
-        "(select date '2000-01-01' as day)"),
     "broken keys": ("_health_of_queues", "'set_aside'", "'pause_queue'"),
 }  # fmt: skip
 """States that a test server cannot reach soon: the function, what it reads, and a stand-in."""

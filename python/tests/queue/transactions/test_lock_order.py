@@ -335,30 +335,6 @@ def test_expiring_dead_letters_and_a_retry_of_one(
     sound()
 
 
-@pytest.mark.usefixtures("long_lock_timeout")
-def test_schedules_wait_for_no_producer_while_tables_are_locked(
-    db: Session, keys: Keys, gate: Session, first: Session, second: Session, sound: Sound
-) -> None:
-    for name, key in zip("12", (keys.mid, keys.high), strict=True):
-        schedule(db, name, key)
-    # An empty partition of an earlier version, which this maintenance is to drop.
-    db.rows(
-        "create table pgbaton.job_20000101 partition of pgbaton.job"
-        " for values from ('2000-01-01') to ('2000-01-02');"
-        " insert into pgbaton.watermark values ('empty day', 10957, 0, '3', pgbaton._now())"
-    )
-    gate.begin()
-    lock_key(gate, keys.mid)
-    maintaining = first.start("select pgbaton.run_maintenance()").until_blocked(gate)
-    enqueuing = second.start(BATCH, [keys.high]).until_settled()
-    gate.rollback()
-    assert (maintaining.refusal(), enqueuing.refusal()) == (None, None)
-    tried = "select count(*) from pgbaton.watermark where kind = 'days in use'"
-    assert maintaining.one()["days_dropped"] == 1 or db.one(tried) == 1
-    db.rows("drop table if exists pgbaton.job_20000101")
-    sound()
-
-
 # Retries ------------------------------------------------------------------------------------------
 def test_retrying_many_jobs_and_a_bulk_producer_of_their_keys(
     db: Session, keys: Keys, gate: Session, first: Session, second: Session, sound: Sound
