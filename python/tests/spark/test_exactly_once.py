@@ -223,7 +223,7 @@ def test_connection_of_the_driver_lost_after_spark_commit(
 
 
 # The run comes again ----------------------------------------------------------------------------
-def test_resuming_a_partial_0_1_run_requires_the_same_partitions_and_data(
+def test_a_partial_0_1_run_is_refused(
     spark: SparkSession, dsn: str, conn: Conn, queues: None
 ) -> None:
     """Version 0.1 committed each partition by itself; this one lacks its last."""
@@ -239,17 +239,9 @@ def test_resuming_a_partial_0_1_run_requires_the_same_partitions_and_data(
     [(jobs,)] = conn.execute("select count(*) from pgbaton.jobs").fetchall()
     assert 0 < jobs < ROWS
 
-    with pytest.raises(RunExists, match="but was started in 4 partitions"):
-        enqueue_here(spark, dsn, partitions=7, **options)
-    other = steps(spark).where("step <> 5")
-    with pytest.raises(RunExists, match="different data"):
-        enqueue(other, dsn, "orders", key="k", order_by="step", partitions=4, **options)
-    done = enqueue_here(spark, dsn, partitions=4, **options)
-    assert (done.inserted, done.already) == (ROWS - jobs, jobs)
-    assert_each_row_once(conn)
-    done = enqueue_here(spark, dsn, partitions=4, **options)
-    assert (done.inserted, done.already) == (0, ROWS)
-    assert_each_row_once(conn)
+    with pytest.raises(RunExists):
+        enqueue_here(spark, dsn, partitions=4, **options)
+    assert conn.execute("select count(*) from pgbaton.jobs").fetchone() == (jobs,)
 
 
 def test_repeating_a_run_allows_repartitioning_but_rejects_changed_data(

@@ -19,7 +19,7 @@ from pgbaton.spark._errors import plain_errors
 from pgbaton.spark._progress import progress
 from pgbaton.spark._ranges import check_partitions
 from pgbaton.spark._rows import ColumnOrName, JobRows, Wanted, job_rows
-from pgbaton.spark._write import resume, slices
+from pgbaton.spark._write import slices
 from pgbaton.spark._write.protocol import (
     Commit,
     Counts,
@@ -248,9 +248,6 @@ def _enqueue(
     method = _choose_method(spark, writes, method)
 
     with progress(spark, f'enqueue run "{run_id}" into "{queue}"'):
-        may_resume = method == "jdbc" and origins == [None]
-        if may_resume and (parts := _resumed(jobs, writes[0], partitions)):
-            return _result(run_id, parts, 0, started, method)
         try:
             commits = []
             routed = _databases.routed(jobs, len(writes))
@@ -360,17 +357,6 @@ def _choose_method(spark: SparkSession, writes: list[Write], wanted: Method | No
         raise ValueError(f'method "jdbc" cannot be used: {obstacle}')
     print(f"pgbaton: enqueuing through the data source: {obstacle}", file=sys.stderr)
     return "datasource"
-
-
-def _resumed(jobs: JobRows, write: Write, partitions: int) -> list[Part]:
-    """Finishes a run that was begun partition by partition; empty for any other."""
-    before = resume.done_parts(write)
-    if not before or not resume.resume(jobs, write, partitions):
-        return []
-    return [
-        Part(part, 0, 0, count) if part in before else Part(part, count, duplicates, 0)
-        for part, (count, duplicates) in resume.done_parts(write).items()
-    ]
 
 
 def _result(run_id: str, parts: list[Part], aside: int, started: float, method: Method) -> Enqueued:
