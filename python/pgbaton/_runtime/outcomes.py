@@ -39,7 +39,6 @@ from pgbaton._serde.arguments import (
     Interval,
     argument,
     check_function,
-    interval,
     result_value,
     wrong_type,
 )
@@ -67,19 +66,8 @@ CURRENT_JOB: ContextVar[Any] = ContextVar("pgbaton_job")
 
 
 def _check_delay(delay: Delay | RetryAfter) -> None:
-    """Raises what is wrong with it in a handler.
-
-    Elsewhere it is a rule or a constant, whose value must not keep a worker from its other jobs.
-    """
-    if isinstance(delay, RetryAfter):
-        return
-    try:
+    if not isinstance(delay, RetryAfter):
         seconds_of(delay)
-    except (TypeError, ValueError) as refusal:
-        if CURRENT_JOB.get(None) is not None or not isinstance(delay, Interval | None):
-            raise
-        interval(delay)  # raises if it is ambiguous
-        log.warning("%s; until then, each attempt that uses this delay fails", refusal)
 
 
 class Retry(Exception):
@@ -344,7 +332,7 @@ def _ruled(error: BaseException, ruling: Ruling | None) -> Failed | Released:
             least = after.delay or timedelta(0)
         elif after is not None:
             retry_in = retry_interval(after)
-    except (TypeError, ValueError) as refusal:  # it was made outside a handler, or changed later
+    except (TypeError, ValueError) as refusal:  # it was changed later
         if ruling is error:
             return _ruled(refusal.with_traceback(error.__traceback__), None)
         message = f"{message_of(error)} (the delay of its rule is invalid: {refusal})"

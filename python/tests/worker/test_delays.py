@@ -121,33 +121,12 @@ def test_a_snooze_needs_a_delay():
         in_a_handler(Snooze, None)
 
 
-@pytest.mark.parametrize("delay", [120, b"120", "1,5h", datetime(2030, 1, 1)], ids=str)
-def test_a_wrong_type_or_ambiguous_text_is_refused_outside_a_handler_too(delay):
+@pytest.mark.parametrize(
+    "delay", [120, b"120", "1,5h", "a while", None, datetime(2030, 1, 1)], ids=str
+)
+def test_a_bad_delay_is_refused_outside_a_handler_too(delay):
     with pytest.raises((TypeError, ValueError), match=r"is not a|ambiguous|no time zone"):
         Snooze(delay)
-
-
-@pytest.mark.parametrize("delay", ["a while", timedelta.max, None], ids=str)
-def test_a_rule_or_constant_with_a_bad_delay_fails_only_its_attempts(dsn, client, delay, caplog):
-    constant, worker = Snooze(delay), Worker(dsn)
-    assert "each attempt that uses this delay fails" in caplog.text
-
-    @worker.handler("mail", rules={KeyError: Snooze(delay)})
-    def send(job):
-        if job.payload == "made here":
-            with pytest.raises((TypeError, ValueError), match="delay"):
-                Snooze(delay)
-        else:
-            raise KeyError("gone") if job.payload == "rule" else constant
-
-    ids = [client.enqueue_job("mail", p, max_attempts=1) for p in ("made here", "rule", "constant")]
-    worker.run(burst=True)
-    made, ruled, raised = map(client.get_job, ids)
-    assert (made.state, ruled.state, raised.state) == ("completed", "failed", "failed")
-    assert ruled.error_message.startswith("KeyError: 'gone'")
-    assert "the delay of its rule is invalid" in ruled.error_message
-    assert raised.error_message.startswith(("TypeError", "ValueError"))
-    assert raised.error_message.endswith("in send)")
 
 
 def test_a_bad_delay_that_is_assigned_later_fails_the_attempt():
