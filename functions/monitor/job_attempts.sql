@@ -2,7 +2,7 @@
 -- with_lost: lost attempts also have their worker, claim time, time of recovery and, as the error, its reason.
 -- Reads all failed attempts of the job. Raises PB002 (no such job), 22004 or 22023.
 create or replace function pgbaton.job_attempts(
-    job_id bigint, max_rows integer default 100, with_lost boolean default false
+    job_id bigint, max_rows integer default 100, with_lost boolean default true
 )
 returns setof pgbaton.job_attempt
 language plpgsql volatile security definer

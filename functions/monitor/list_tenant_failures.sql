@@ -1,4 +1,5 @@
--- The counts of tenant_failures for each tenant that list_tenants returns for the same arguments, in the same order.
+-- The jobs in trouble of each tenant that list_tenants returns for the same arguments, in the same order. retrying:
+-- jobs that have used an attempt and wait for another. failed: dead letters. snoozed: jobs that wait for a snooze.
 -- lower_bounds: the names of the columns for which counting stopped early. There may be more such jobs, also if the
 -- count is 0. It reads up to 50,000 claimable rows of a tenant, fewer in a page of more than 4 and, of the queue, up to
 -- 50,000 dead letters and as many delayed rows in each state.

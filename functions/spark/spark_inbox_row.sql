@@ -1,4 +1,4 @@
--- Trigger of the views spark_inbox and spark_deadline_inbox: stages one packed chunk. It cannot be called.
+-- Trigger of the view spark_inbox: stages one packed chunk. It cannot be called.
 -- Raises what spark_stage raises, with the position of the first bad row, 22021 (NUL or invalid UTF-8) or 08P01.
 create or replace function pgbaton.spark_inbox_row()
 returns trigger
@@ -12,9 +12,10 @@ set jit = off
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(new.queue);
-    v_packed bytea[] := array[
+    v_packed constant bytea[] := array[
         new.packed_payload, new.packed_singleton_key, new.packed_priority, new.packed_job_type, new.packed_tags,
-        new.packed_run_at, new.packed_dedup_id, new.packed_after, new.packed_on_failed
+        new.packed_run_at, new.packed_dedup_id, new.packed_after, new.packed_on_failed, new.packed_expires_at,
+        new.packed_expires_in
     ];
     v_chunk pgbaton.spark_chunk;
 begin
@@ -25,12 +26,6 @@ begin
             errcode = 'invalid_parameter_value',
             message = 'write_id, part or first_row is null or out of range',
             hint = 'Pass the UUID of the write. Parts are numbered from 0, and their rows from 1.';
-    end if;
-    if tg_table_name = 'spark_deadline_inbox' then
-        v_packed := v_packed || (
-            select array[d.packed_expires_at, d.packed_expires_in]
-            from jsonb_to_record(to_jsonb(new)) as d (packed_expires_at bytea, packed_expires_in bytea)
-        );
     end if;
     -- The chunk is stored outside this block, so that a large partition does not overflow the subtransaction cache.
     begin

@@ -355,3 +355,12 @@ create or replace function tap.lost_attempts()
 returns bigint
 language plpgsql
 as $$ begin return (select count(*) from pgbaton.lost_attempt); end $$;
+
+-- The cleanup of Spark's runs and staged rows that maintenance does. Returns how many chunks it dropped.
+create or replace function tap.spark_gc()
+returns bigint
+language sql volatile
+as $$
+    select pgbaton._delete_runs(pgbaton._now(), pgbaton._old_runs(pgbaton._now()));
+    select pgbaton._drop_chunks(pgbaton._old_chunks(pgbaton._now()));
+$$;

@@ -90,7 +90,7 @@ select is_empty(
     'public_api.toml has the action of every public function, and restricted calls unless that is none'
 );
 select is_empty(
-    $$select c.relname from pg_class as c where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'v' and c.relname not in ('enqueue_inbox', 'spark_inbox', 'spark_deadline_inbox')
+    $$select c.relname from pg_class as c where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'v' and c.relname not in ('enqueue_inbox', 'spark_inbox')
       and c.relacl is not null except select name from call$$,
     'and every view'
 );

@@ -1,4 +1,4 @@
--- locks: enqueue_inbox, inbox_row, enqueue_ledger, spark_inbox, spark_deadline_inbox
+-- locks: enqueue_inbox, inbox_row, enqueue_ledger, spark_inbox
 -- Nothing can be read here, and Spark's overwrite fails on a view instead of losing jobs.
 create or replace view pgbaton.enqueue_inbox as
 select
@@ -57,30 +57,18 @@ select
     null::bytea as packed_run_at,
     null::bytea as packed_dedup_id,
     null::bytea as packed_after,
-    null::bytea as packed_on_failed
+    null::bytea as packed_on_failed,
+    null::bytea as packed_expires_at,
+    null::bytea as packed_expires_in
 where false;
 comment on view pgbaton.spark_inbox is
 'spark_stage for clients that can only insert, such as the JDBC writer of Spark: each row is a chunk of jobs. The view
 is always empty. The write begins with an empty spark_stage of part -1 and ends with spark_commit, both with write_id.
 first_row: the number of the chunk''s first job in its part, from 1. A chunk may be sent more than once.
 The packed columns hold the UTF-8 text of each job''s value, with byte 1 as an escape: followed by "," it ends a value,
-by "n" it is null, and by "e" it is byte 1 itself. run_at is in microseconds since 1970; tags and after are array
-literals. Only packed_payload is required.';
+by "n" it is null, and by "e" it is byte 1 itself. run_at and expires_at are in microseconds since 1970, and expires_in
+in seconds; tags and after are array literals. Only packed_payload is required.';
 
 create or replace trigger spark_inbox_row
 instead of insert on pgbaton.spark_inbox
-for each row execute function pgbaton.spark_inbox_row();
-
--- A view of its own, because spark_inbox keeps its columns.
-create or replace view pgbaton.spark_deadline_inbox as
-select
-    i.*,
-    null::bytea as packed_expires_at,
-    null::bytea as packed_expires_in
-from pgbaton.spark_inbox as i;
-comment on view pgbaton.spark_deadline_inbox is
-'spark_inbox for jobs with deadlines. expires_at is in microseconds since 1970, and expires_in in seconds.';
-
-create or replace trigger spark_inbox_row
-instead of insert on pgbaton.spark_deadline_inbox
 for each row execute function pgbaton.spark_inbox_row();

@@ -124,7 +124,9 @@ create type pgbaton.queue_info as (
     max_lanes integer,
     description text,
     is_paused boolean,
-    created_at timestamptz
+    created_at timestamptz,
+    longest_wait interval,
+    max_lost_leases integer
 );
 comment on type pgbaton.queue_info is 'A queue and its settings.';
 

@@ -1,4 +1,4 @@
--- A validated chunk from the packed columns of spark_inbox or spark_deadline_inbox, in the order of the view. Raises
+-- A validated chunk from the packed columns of spark_inbox, in the order of the view. Raises
 -- what _unpack and _check_chunk raise.
 create or replace function pgbaton._unpack_chunk(queue pgbaton.queue, run_id text, packed bytea[])
 returns pgbaton.spark_chunk

@@ -1,5 +1,4 @@
--- The rows of list_tenant_failures for these tenants, in no order. tenants null: for each tenant of the rows that were
--- read, where jobs without a tenant have the name ''. So a read that was cut always gives a row that says so.
+-- The rows of list_tenant_failures for these tenants, in no order.
 -- Reads max_rows of the queue in each state, and claimable rows of each tenant up to four times that in all.
 -- Only claimable jobs can be read by tenant. An index that found the others by lane would slow every write of a span.
 create or replace function pgbaton._tenant_failures(queue pgbaton.queue, tenants text[], max_rows integer)
@@ -10,24 +9,10 @@ declare
     v_now constant timestamptz := pgbaton._now();
     v_event_floor constant bigint := pgbaton._event_watermark();
     v_max_ready constant integer := least(max_rows, 4 * max_rows / nullif(cardinality(tenants), 0));
-    v_lanes pgbaton.lanes;
 begin
-    if tenants is null then
-        v_lanes := pgbaton._queue_lane_heads(queue.id, queue.policy, max_rows);
-    end if;
     return query
     with spans as not materialized (
-        (
-            select 'ready' as source, c.lane_id, c.state, c.attempt, c.hi - c.lo + 1 as jobs, null::pgbaton.span as span
-            from unnest(v_lanes.lane_ids, v_lanes.heads) as h (lane_id, head)
-            cross join lateral (
-                select k.* from pgbaton.claimable_span as k where k.lane_id = h.lane_id and k.position >= h.head
-                offset 0
-            ) as c
-            limit v_max_ready
-        )
-        union all
-        select 'ready', r.lane_id, r.state, r.attempt, r.hi - r.lo + 1, null
+        select 'ready' as source, r.lane_id, r.state, r.attempt, r.hi - r.lo + 1 as jobs, null::pgbaton.span as span
         from unnest(tenants) as t (tenant)
         cross join lateral (
             select c.* from pgbaton._tenant_lanes(queue.id, t.tenant) as l (id)
@@ -60,7 +45,7 @@ begin
         group by s.lane_id, s.source
     ), cut as materialized (
         select array(
-            select l.source from lanes as l where l.source <> 'ready' or tenants is null
+            select l.source from lanes as l where l.source <> 'ready'
             group by l.source
             having sum(l.spans) = max_rows
         ) as sources
@@ -74,7 +59,7 @@ begin
             where h.hold = 'snooze'
         )
         from lanes as l
-        where tenants is null or l.tenant in (select unnest(tenants))
+        where l.tenant in (select unnest(tenants))
     )
     select
         c.tenant collate "default", coalesce(sum(c.retrying), 0)::bigint, coalesce(sum(c.failed), 0)::bigint,

@@ -22,14 +22,12 @@ CALLS = frozenset(
         "reschedule_job",
         "retry_with_payload",
         "set_tenant_limits",
-        "tenant_failures",
     }
 )
 """The calls that can send one, besides those with the argument expires_at."""
 SCHEDULE_CONFLICT = "01B02"
 NO_TENANT = "01B03"
 """A tenant's pause or limit misses jobs, because they have no tenant."""
-CUT_COUNTS = "01B04"
 DUE_AFTER_DEADLINE = "01B06"
 OLD_PROGRESS = "01B07"
 DAY_OR_WEEKDAY = "01B08"
@@ -37,7 +35,6 @@ _LOGGERS: dict[str | None, SafeLog] = {
     SCHEDULE_CONFLICT: SafeLog(logging.getLogger("pgbaton.schedules")),
     DAY_OR_WEEKDAY: SafeLog(logging.getLogger("pgbaton.schedules")),
     NO_TENANT: SafeLog(logging.getLogger("pgbaton.tenants")),
-    CUT_COUNTS: SafeLog(logging.getLogger("pgbaton.tenants")),
 }
 _jobs_log = SafeLog(logging.getLogger("pgbaton.jobs"))
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import asdict
 from types import SimpleNamespace
 from typing import Annotated, Any, TypeAlias
 
@@ -17,7 +16,7 @@ from pgbaton._client.sync.prior_state import (
 )
 from pgbaton._serde.arguments import DEFAULT
 from pgbaton._util.text import suggested
-from pgbaton.cli._errors import fail, if_available
+from pgbaton.cli._errors import fail
 from pgbaton.cli._instead import hint_at_held_jobs, hint_at_other_pauses
 from pgbaton.cli._io import (
     AsJson,
@@ -36,7 +35,6 @@ from pgbaton.cli._io import (
 from pgbaton.cli._limit_options import limits_text, say_former_limits
 from pgbaton.cli._tenants import tenants
 from pgbaton.cli._text import seconds
-from pgbaton.client import Client
 from pgbaton.models import OnExhausted, QueueHistoryPoint, QueueInfo, QueuePolicy
 
 Policy: TypeAlias = Annotated[
@@ -179,7 +177,7 @@ def update(
 ) -> None:
     """Change settings of a queue; those that are not named stay."""
     with client_of(dsn) as client:
-        before, own = queue_settings(client, queue), _own_settings(client, queue)
+        before = queue_settings(client, queue)
         if fifo is not None:
             client.set_fifo_mode(queue, fifo, force)
         client.update_queue(
@@ -200,7 +198,6 @@ def update(
             max_lost_leases=max_lost_leases,
         )
         is_same = before is not None and before == queue_settings(client, queue)
-        is_same = is_same and own == _own_settings(client, queue)
         if key_warning is not None:
             is_same = is_same and is_key_warning_on(client, queue) == key_warning
             client.set_setting("key_warning", None if key_warning else "off", queue)
@@ -208,15 +205,6 @@ def update(
         print_unchanged({"queue": queue}, f"queue {queue} already has these settings", as_json)
     else:
         print_done({"queue": queue}, f"queue {queue} is changed", as_json)
-
-
-def _own_settings(client: Client, queue: str) -> dict[str, Any]:
-    """Those of `list_queue_settings` that are set."""
-    with if_available():
-        for row in client.list_queue_settings():
-            if row.queue == queue:
-                return {name: value for name, value in asdict(row).items() if value is not None}
-    return {}
 
 
 def _attempts(text: str) -> int | None:
@@ -241,11 +229,10 @@ def show(queue: Queue, dsn: Dsn = "", as_json: AsJson = False) -> None:
         found = [info for info in client.list_queues() if info.queue == queue]
         if not found:
             client.queue_stats(queue)  # raises the reason
-        own = _own_settings(client, queue)
     info: QueueInfo | None = found[0] if found else None
     if info is None:
         fail(f"this role may not operate queue {queue}")
-    print_record(info, as_json, **own)
+    print_record(info, as_json)
 
 
 def limit(

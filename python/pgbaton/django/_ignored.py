@@ -36,8 +36,6 @@ DURATIONS = (
     *("retry_delay", "retry_delay_max", "lease"),
     *("retention", "dead_letter_retention", "longest_wait"),
 )
-OWN_SETTINGS = frozenset({"longest_wait", "max_lost_leases"})
-"""The options that `list_queue_settings` shows, and `list_queues` does not."""
 OPTIONS = (
     *DURATIONS,
     *("policy", "on_exhausted", "max_attempts", "retry_backoff", "backoff_schedule"),
@@ -144,10 +142,6 @@ def _of_queues(
 ) -> Iterator[checks.CheckMessage]:
     client = Client(pool=pool)
     stored = {queue.queue: SimpleNamespace(**asdict(queue)) for queue in client.list_queues()}
-    if any(OWN_SETTINGS & options.keys() for options in wanted.values()):
-        for own in client.list_queue_settings() if may_call(pool, "list_queue_settings") else ():
-            if own.queue in stored:
-                vars(stored[own.queue]).update(asdict(own))
     for name, options in wanted.items():
         if name in stored:
             yield from _differences(using, pool, stored[name], options)

@@ -49,7 +49,7 @@ async def job(request: Request) -> Response:
     wanted = job_id(request.path_params["id"])
     client = state_of(request).client
     info = await client.get_job(wanted)
-    attempts = await client.job_attempts(wanted, MAX_ATTEMPTS, True)
+    attempts = await client.job_attempts(wanted, MAX_ATTEMPTS)
     dependencies = await client.job_dependencies(wanted, MAX_DEPENDENCIES)
     related = {other for edge in dependencies for other in (edge.job_id, edge.waits_for)}
     types = await client.list_jobs(sorted(related)) if related else []

@@ -81,7 +81,7 @@ async def key(request: Request) -> Response:
         number(request, "limit", 20, 1, 1000),
     )
     holder = [] if info.holder_id is None else await job_rows(client, [info.holder_id])
-    attempts = await client.job_attempts(int(holder[0]["id"]), MAX_ATTEMPTS, True) if holder else []
+    attempts = await client.job_attempts(int(holder[0]["id"]), MAX_ATTEMPTS) if holder else []
     first = [info.holder_id] if info.holder_id is not None else info.waiting_ids[:1]
     causes = await causes_of(client, first[0]) if first else None
     locked = None

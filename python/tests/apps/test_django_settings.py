@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from pgbaton import Client, IncompatibleServer, QueueInfo, QueueSettings
+from pgbaton import Client, IncompatibleServer, QueueInfo
 from pgbaton.install import installed
 
 pytestmark = pytest.mark.slow
@@ -120,7 +120,7 @@ def test_every_option_of_a_queue_is_compared(site):
 
     taken = signature(Client.create_queue).parameters.keys() - {"self", "queue"}
     assert taken == set(OPTIONS) == EVERY_OPTION.keys()
-    assert taken <= {field.name for field in fields(QueueInfo) + fields(QueueSettings)}
+    assert taken <= {field.name for field in fields(QueueInfo)}
 
 
 def test_the_commands_that_migrate_prints_apply_the_settings(dsn, tmp_path):
@@ -139,10 +139,7 @@ def test_the_commands_that_migrate_prints_apply_the_settings(dsn, tmp_path):
         applied = run(" && ".join(commands))
         assert applied.returncode == 0, applied.stderr
         client.create_queue("new", **EVERY_OPTION)
-        changed, new = (
-            asdict(queue) | asdict(own)
-            for queue, own in zip(client.list_queues(), client.list_queue_settings(), strict=True)
-        )
+        changed, new = map(asdict, client.list_queues())
     assert all(changed[option] == new[option] for option in EVERY_OPTION)
 
 

@@ -431,7 +431,6 @@ ENDS_NO_RUNNING_JOB = {
     "find_blocked_keys",
     "list_blocked_keys",
     "list_queue_limits",
-    "list_queue_settings",
     "set_queue_limits",
     "cancel_jobs",
     "change_priority",

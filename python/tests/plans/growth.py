@@ -196,7 +196,6 @@ MONITORING = [
     "findings()",
     "alarms()",
     "slot_usage()",
-    "list_queue_settings()",
     "runnable_jobs(most => 100000)",
     "job_statuses(<late_jobs>)",
     "why_not_running(<last_job>)",

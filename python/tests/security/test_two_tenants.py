@@ -271,7 +271,6 @@ def queries() -> list[Call]:
         "long_blocked_keys": ["true", "singleton_key::date is null"],
         "enqueue_inbox": ["true"],
         "spark_inbox": ["true"],
-        "spark_deadline_inbox": ["true"],
     }
     return [
         (f"select * from pgbaton.{view} where {condition}", {})  # noqa: S608

@@ -224,7 +224,7 @@ def test_only_the_settings_that_are_passed_change(spark, api, client):
     answered = api.map(nothing, key="n", tenant="n", rate=(20, 2 * MINUTE), retention=9 * MINUTE)
     assert answered.collect() == []
     [queue], [limits] = client.list_queues(), client.list_queue_limits()
-    assert [own.longest_wait for own in client.list_queue_settings()] == [None]
+    assert [own.longest_wait for own in client.list_queues()] == [None]
     assert (queue.on_exhausted, queue.max_attempts, queue.retention) == ("continue", 3, 9 * MINUTE)
     assert (limits.rate_count, limits.rate_interval, limits.rate_burst) == (20, 2 * MINUTE, 5)
     assert (limits.max_running, limits.key_rate_count, limits.key_rate_burst) == (7, 4, 2)
@@ -233,7 +233,7 @@ def test_only_the_settings_that_are_passed_change(spark, api, client):
 
 def test_a_queue_that_it_creates_counts_as_bulk_work(dsn, client):
     QueueSetup(Target.resolve(dsn), "api", False, False, {}, {}).apply(exists=False)
-    assert [own.longest_wait for own in client.list_queue_settings()] == [timedelta(days=1)]
+    assert [own.longest_wait for own in client.list_queues()] == [timedelta(days=1)]
 
 
 @pytest.mark.proof

@@ -18,7 +18,7 @@ from pgbaton._serde.arguments import (
     name_text,
     text,
 )
-from pgbaton.models import OnExhausted, QueueInfo, QueueLimits, QueuePolicy, QueueSettings
+from pgbaton.models import OnExhausted, QueueInfo, QueueLimits, QueuePolicy
 
 
 class QueueCalls(Caller):
@@ -325,14 +325,6 @@ class QueueCalls(Caller):
             queue (str): the queue's name.
         """
         await self._run("resume_queue", {"queue": text(queue)})
-
-    async def list_queue_settings(self) -> list[QueueSettings]:
-        """The settings of each queue that `list_queues` does not show.
-
-        Returns:
-            list[QueueSettings]: of the queues that the role may operate, sorted by name.
-        """
-        return await self._rows(QueueSettings, "list_queue_settings", {})
 
     async def set_setting(
         self, name: str, value: str | None = None, queue: str | None = None

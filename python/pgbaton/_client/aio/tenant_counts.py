@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pgbaton._client.aio.client import AsyncClient
-from pgbaton.models import ListedTenantFailures, TenantFailures, TenantInfo
+from pgbaton.models import ListedTenantFailures, TenantInfo
 
 COUNTS = ("retrying", "failed", "snoozed")
 
@@ -23,10 +23,9 @@ async def failures_of(
     ]
 
 
-def troubled(rows: list[ListedTenantFailures]) -> list[TenantFailures]:
-    """The rows as tenant_failures has them."""
+def troubled(rows: list[ListedTenantFailures]) -> list[dict[str, object]]:
     return [
-        TenantFailures(row.name, row.retrying, row.failed, row.snoozed)
+        {name: getattr(row, name) for name in ("name", *COUNTS)}
         for row in rows
         if row.retrying or row.failed or row.snoozed
     ]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pgbaton._client.aio.caller import Caller
 from pgbaton._serde.arguments import Interval, Name, boolean, integer, interval, name_text, text
-from pgbaton.models import ListedTenantFailures, TenantFailures, TenantInfo, TenantMode
+from pgbaton.models import ListedTenantFailures, TenantInfo, TenantMode
 
 
 class TenantCalls(Caller):
@@ -116,18 +116,6 @@ class TenantCalls(Caller):
             max_rows=integer(max_rows),
             tenant=name_text(tenant),
         )
-
-    async def tenant_failures(self, queue: str) -> list[TenantFailures]:
-        """The tenants of a queue that have retrying, snoozed or failed jobs, and how many.
-
-        Args:
-            queue (str): the queue's name.
-
-        Returns:
-            list[TenantFailures]: by name, in byte order. Each count covers at least 50,000 jobs
-            of the queue. If it leaves out others, a warning is logged.
-        """
-        return await self._rows(TenantFailures, "tenant_failures", {"queue": text(queue)})
 
     async def list_tenant_failures(
         self,

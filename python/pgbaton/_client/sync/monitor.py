@@ -125,7 +125,7 @@ class MonitorCalls(OutcomeCalls):
             job_id (int): the job's id.
             max_rows (int): maximum number of rows, 1 to 1,000; default 100.
             with_lost (bool): also give the worker, times and reason of each lost attempt;
-                default false.
+                default true.
 
         Returns:
             list[JobAttempt]: the latest first.

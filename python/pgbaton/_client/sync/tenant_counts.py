@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from pgbaton._client.sync.client import Client
-from pgbaton.models import ListedTenantFailures, TenantFailures, TenantInfo
+from pgbaton.models import ListedTenantFailures, TenantInfo
 
 COUNTS = ("retrying", "failed", "snoozed")
 
@@ -24,10 +24,9 @@ def failures_of(
     ]
 
 
-def troubled(rows: list[ListedTenantFailures]) -> list[TenantFailures]:
-    """The rows as tenant_failures has them."""
+def troubled(rows: list[ListedTenantFailures]) -> list[dict[str, object]]:
     return [
-        TenantFailures(row.name, row.retrying, row.failed, row.snoozed)
+        {name: getattr(row, name) for name in ("name", *COUNTS)}
         for row in rows
         if row.retrying or row.failed or row.snoozed
     ]

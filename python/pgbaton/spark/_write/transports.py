@@ -9,7 +9,6 @@ import psycopg
 from pyspark.sql import DataFrame
 from pyspark.sql import functions as F
 
-from pgbaton._serde.arguments import DEADLINE
 from pgbaton.spark import _jdbc
 from pgbaton.spark._errors import (
     SHOWN,
@@ -41,9 +40,8 @@ def stage_by_jdbc(jobs: JobRows, write: Write, partitions: int) -> None:
     rows = packing.numbered(jobs, partitions)
     chunks = packing.packed(rows, jobs.names, partitions)
     chunks = chunks.withColumns({name: F.lit(value) for name, value in names.items()})
-    view = "spark_inbox" if DEADLINE.isdisjoint(jobs.names) else "spark_deadline_inbox"
     try:
-        _jdbc.write(chunks, write.target, view, batch_size="1")
+        _jdbc.write(chunks, write.target, "spark_inbox", batch_size="1")
     except RowRefused as error:
         _raise_with_row(error.refusal, rows)
 

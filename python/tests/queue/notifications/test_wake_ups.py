@@ -35,7 +35,7 @@ DELAY = 4  # seconds; less than the time to any full check
 NEVER = {
     "makes nothing claimable": """create_queue create_fifo_queue pause_key pause_queue
         subscribe unsubscribe create_schedule drop_schedule pause_schedule kv_delete start_jobs
-        report_progress extend_leases worker_heartbeat spark_begin spark_stage spark_abort spark_gc
+        report_progress extend_leases worker_heartbeat spark_begin spark_stage spark_abort
         spark_inbox_row spark_progress queue_progress worker_last_seen isolate_jobs isolated_jobs
         set_setting runnable_jobs job_statuses pause_tenant
         note_enqueue_counts claim_job_batch wait_for_jobs cleanup_expired_jobs two_phase_backoff
