@@ -1,4 +1,4 @@
-"""Measures the figures by job type and the outliers beside a growing history."""
+"""Measures the figures by job type and the findings beside a growing history."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from bench.server import Connection
 from pgbaton import embedded
 from pgbaton.install import install
 
-CALLS = ["job_type_stats", "worker_stats", "outliers"]
+CALLS = ["job_type_stats", "worker_stats", "findings"]
 # Written directly, since running millions of jobs one by one would take hours.
 ADD_HISTORY = """
     with jobs as materialized (

@@ -364,3 +364,12 @@ as $$
     select pgbaton._delete_runs(pgbaton._now(), pgbaton._old_runs(pgbaton._now()));
     select pgbaton._drop_chunks(pgbaton._old_chunks(pgbaton._now()));
 $$;
+
+-- The findings on long waits that fail no check, with all of their words.
+create or replace function tap.notes()
+returns table (queue text, kind text, detail text)
+language sql volatile
+as $$
+    select n.queue, n.kind, concat_ws(' ', n.headline || '.', n.cause, n.error, n.detail, n.advice, n.action)
+    from pgbaton._health_notes(pgbaton._now(), null) as n
+$$;

@@ -27,6 +27,14 @@ $$;
 create function tap.every(step interval, since timestamptz, until timestamptz)
 returns timestamptz[] language sql as $$ select array(select generate_series(since, until, step)) $$;
 
+-- The findings on job types and workers that behave unusually.
+create view tap.outlier as
+select f.*, concat_ws(' ', f.headline || '.', f.cause, f.error, f.detail, f.advice) as said
+from pgbaton.findings() as f
+where f.kind in ('failing worker', 'failures', 'lost leases', 'slower')
+    or f.kind = 'stopped' and f.severity <> 'info';
+
 create function tap.outliers() returns text language sql as $$
-    select coalesce(string_agg(concat_ws(' ', o.kind, o.job_type, o.worker_id), ', '), '') from pgbaton.outliers() as o
+    select coalesce(string_agg(o.line, ', ' order by o.line), '')
+    from (select concat_ws(' ', kind, subject ->> 'job_type', subject ->> 'worker_id') from tap.outlier) as o (line)
 $$;

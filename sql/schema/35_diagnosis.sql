@@ -83,15 +83,6 @@ create type pgbaton.worker_stat as (
 );
 comment on type pgbaton.worker_stat is 'A worker in two periods; see worker_stats.';
 
-create type pgbaton.outlier as (
-    kind text,
-    queue text,
-    job_type text,
-    worker_id text,
-    detail text
-);
-comment on type pgbaton.outlier is 'A job type or worker that stands out; see outliers.';
-
 create type pgbaton.finding as (
     kind text,
     severity text,

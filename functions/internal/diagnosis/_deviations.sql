@@ -1,7 +1,7 @@
--- The rows of outliers() other than "failures", each with its finding. A row without a kind is only a finding.
+-- Findings on job types and workers that differ from their past or from their peers.
 -- attempts: the _recent_attempts of these queues.
 create or replace function pgbaton._deviations(attempts pgbaton.attempt_sample[], queue_ids integer[], at timestamptz)
-returns table (kind text, queue text, job_type text, worker_id text, detail text, finding pgbaton.finding)
+returns setof pgbaton.finding
 language plpgsql stable
 as $$
 begin

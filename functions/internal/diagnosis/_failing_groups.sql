@@ -1,9 +1,9 @@
 -- The job types and queues (a null job_type) of which at least ten jobs and four in five attempts failed in the last
 -- minutes, up to 60. A queue in which several types fail gets one row. job_id: the last that failed. goes_on: not all
 -- of the last three succeeded. is_alarm: it has gone on for five minutes.
--- for_alarm: rows that are an alarm take precedence. It adds those in which every attempt has failed for _longest_wait,
+-- Rows that are an alarm take precedence. It adds those in which every attempt has failed for _longest_wait,
 -- on three jobs that are still live; their minutes are null.
-create or replace function pgbaton._failing_groups(attempts pgbaton.attempt_sample[], at timestamptz, for_alarm boolean)
+create or replace function pgbaton._failing_groups(attempts pgbaton.attempt_sample[], at timestamptz)
 returns table (
     queue_id integer, job_type text, minutes integer, total bigint, failed bigint, since timestamptz,
     failed_at timestamptz, job_id bigint, goes_on boolean, is_alarm boolean
@@ -13,7 +13,7 @@ as $$
 declare
     v_before constant timestamptz := pgbaton._long_ago(at);
     -- Six minutes are the shortest period that shows five of failures.
-    v_periods constant integer[] := case when for_alarm then '{5,6,15,30,60}' else '{5,15,30,60}' end::integer[];
+    v_periods constant integer[] := '{5,6,15,30,60}';
     -- Sums need no sorting, and usually rule out every queue.
     v_queue_ids constant integer[] := array(
         select distinct s.queue_id
@@ -27,7 +27,7 @@ declare
             group by 1, 2, width_bucket(date_part('epoch', at - a.ended_at) / 60, v_periods::float8[])
         ) as s
         inner join unnest(v_periods || null::integer) as p (minutes)
-            on coalesce(s.ended_at > at - make_interval(mins => p.minutes), for_alarm)
+            on coalesce(s.ended_at > at - make_interval(mins => p.minutes), true)
         group by s.queue_id, s.job_type, p.minutes
         having case
             when p.minutes is null then sum(s.failed) > 0
@@ -71,7 +71,6 @@ begin
                 max(n.ended_at) filter (where not n.is_failed) over (partition by n.queue_id, g.job_type) as success_at
             from ended as n
             cross join lateral (values (null), (n.job_type)) as g (job_type)
-            where for_alarm
         ) as a
         where a.is_failed and a.ended_at > coalesce(a.success_at, '-infinity')
         group by a.queue_id, a.job_type
@@ -90,7 +89,7 @@ begin
                 offset 2
             )
         ) as f
-        order by f.queue_id, f.job_type, for_alarm and f.is_alarm desc, f.minutes desc nulls last
+        order by f.queue_id, f.job_type, f.is_alarm desc, f.minutes desc nulls last
     )
     select
         t.queue_id, t.job_type, t.minutes, t.total::bigint, t.failed::bigint, t.since, t.failed_at, t.job_id, t.goes_on,
@@ -98,7 +97,7 @@ begin
     from (
         select f.*, case
             when not bool_or(f.job_type is null) over w then false
-            when for_alarm and bool_or(f.is_alarm) filter (where f.job_type is null) over w
+            when bool_or(f.is_alarm) filter (where f.job_type is null) over w
                 <> bool_or(f.is_alarm) filter (where f.job_type is not null) over w
                 then bool_or(f.is_alarm) filter (where f.job_type is null) over w
             else count(f.job_type) over w <> 1 or count(f.minutes) over w = 0

@@ -28,7 +28,7 @@ begin
         select a from unnest(attempts) as a
         where (a.queue_id in (select unnest(v_failing_ids))) is true
             and (a.outcome in ('completed', 'failed') or a.outcome = 'lost' and a.queue_id = any (v_losing_ids))
-    ), at, true) as t
+    ), at) as t
     cross join lateral (select o.name, o.is_paused from pgbaton.queue as o where o.id = t.queue_id offset 0) as q
     cross join lateral pgbaton._finding(
         case when t.goes_on then 'failures' else 'past failures' end, q.name, t.since,

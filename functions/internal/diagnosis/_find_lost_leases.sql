@@ -1,64 +1,16 @@
--- For outliers: the queues that lost a lease in the last hour, or ten in the last day. Whether their workers went on
+-- Findings on the queues that lost a lease in the last hour, or ten in the last day. Whether their workers went on
 -- tells a stall from a crash.
 create or replace function pgbaton._find_lost_leases(attempts pgbaton.attempt_sample[], at timestamptz)
-returns table (kind text, queue text, job_type text, worker_id text, detail text, finding pgbaton.finding)
+returns setof pgbaton.finding
 language plpgsql stable
 as $$
 begin
     return query
-    select
-        'lost leases', q.name, t.job_type, case when cardinality(t.workers) = 1 then t.worker_id end, format(
-            'In the last day, %s of %s lost the lease and may have run twice, on %s %s. '
-            || 'The latest was job %s, at %s.%s',
-            case t.attempts when 1 then '1 attempt' else t.attempts || ' attempts' end,
-            pgbaton._name_job_type(q.name, t.job_type),
-            case cardinality(t.workers) when 1 then 'worker' else 'workers' end, pgbaton._first_five(t.workers),
-            t.job_id, date_trunc('second', t.lost_at), concat(
-                case when t.job_type is null then
-                    format(' The most frequent job type was %s.', pgbaton._literal(t.frequent_type))
-                end,
-                case
-                    when t.is_stall then
-                        ' The worker usually went on afterwards, so it probably stalled or lost the database, unless it'
-                        || ' restarted under its name. Lengthen the lease, and run native code in a process.'
-                    else ' The worker was usually not seen again, so it probably crashed or was killed.'
-                end,
-                case when t.losses_per_job >= 2 then
-                    ' The same jobs lose it repeatedly, so they may cause that themselves. Fix it before any retry.'
-                end
-            )
-        ), pgbaton._finding(
-            'lost leases', q.name, t.since,
-            format(
-                '%s of %s lost the lease in the last %s, and may have run twice',
-                pgbaton._count_text(coalesce(t.recent, t.attempts), 'attempt'),
-                pgbaton._subject_text(q.name, t.job_type), case when t.recent > 0 then 'hour' else 'day' end
-            ),
-            jsonb_build_object('job_type', t.job_type, 'job_id', t.job_id),
-            format(
-                'The latest was job %s, %s ago. The workers were %s.', t.job_id,
-                pgbaton._duration_text(at - t.lost_at), pgbaton._first_five(t.workers)
-            ),
-            case
-                when t.is_stall then 'Lengthen the lease, and run native code in a process.'
-                when t.losses_per_job >= 2 then 'The same jobs lose it repeatedly. Fix them before any retry.'
-                else 'Check the workers'' logs and memory.'
-            end,
-            'find_jobs',
-            pgbaton._job_search(jsonb_build_object('queue', q.name, 'job_type', t.job_type, 'lost_lease', true)),
-            cause => case
-                when t.is_stall then 'The workers went on afterwards, so they probably stalled or lost the database.'
-                else 'The workers were not seen again, so they probably crashed or were killed.'
-            end || case
-                when t.job_type is null then format(' Most were of type %s.', pgbaton._quoted(t.frequent_type)) else ''
-            end,
-            -- One deployment that kills a worker is no incident.
-            severity => case when t.occasions < 2 then 'info' when t.occasions >= 5 then 'critical' end
-        )
+    select z.*
     from (
         select
             a.queue_id, case when count(distinct a.job_type) = 1 then min(a.job_type) end as job_type,
-            array_agg(distinct pgbaton._literal(a.worker_id)) as workers, min(a.worker_id) as worker_id,
+            array_agg(distinct pgbaton._literal(a.worker_id)) as workers,
             mode() within group (order by a.job_type) as frequent_type,
             count(*) / count(distinct a.job_id) as losses_per_job,
             count(*) filter (where w.claimed_at >= a.ended_at) * 2 > count(*) as is_stall,
@@ -75,6 +27,34 @@ begin
         group by a.queue_id
     ) as t
     cross join lateral (select o.name from pgbaton.queue as o where o.id = t.queue_id offset 0) as q
+    cross join lateral pgbaton._finding(
+        'lost leases', q.name, t.since,
+        format(
+            '%s of %s lost the lease in the last %s, and may have run twice',
+            pgbaton._count_text(coalesce(t.recent, t.attempts), 'attempt'),
+            pgbaton._subject_text(q.name, t.job_type), case when t.recent > 0 then 'hour' else 'day' end
+        ),
+        jsonb_build_object('job_type', t.job_type, 'job_id', t.job_id),
+        format(
+            'The latest was job %s, %s ago. The workers were %s.', t.job_id,
+            pgbaton._duration_text(at - t.lost_at), pgbaton._first_five(t.workers)
+        ),
+        case
+            when t.is_stall then 'Lengthen the lease, and run native code in a process.'
+            when t.losses_per_job >= 2 then 'The same jobs lose it repeatedly. Fix them before any retry.'
+            else 'Check the workers'' logs and memory.'
+        end,
+        'find_jobs',
+        pgbaton._job_search(jsonb_build_object('queue', q.name, 'job_type', t.job_type, 'lost_lease', true)),
+        cause => case
+            when t.is_stall then 'The workers went on afterwards, so they probably stalled or lost the database.'
+            else 'The workers were not seen again, so they probably crashed or were killed.'
+        end || case
+            when t.job_type is null then format(' Most were of type %s.', pgbaton._quoted(t.frequent_type)) else ''
+        end,
+        -- One deployment that kills a worker is no incident.
+        severity => case when t.occasions < 2 then 'info' when t.occasions >= 5 then 'critical' end
+    ) as z
     where t.attempts >= 10 or t.lost_at > at - interval '1 hour'
     order by t.attempts desc, q.name
     limit 5;

@@ -22,7 +22,7 @@ begin
         )])) as f
         where c.status <> 'ok'
         union all
-        select (n.finding).* from pgbaton._health_notes(at, queue_ids) as n
+        select * from pgbaton._health_notes(at, queue_ids)
         union all
         select * from pgbaton._find_failures(attempts, at)
         union all

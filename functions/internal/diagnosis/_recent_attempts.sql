@@ -1,4 +1,4 @@
--- The sample of the last week's attempts that outliers compares. It is densest where it is most recent.
+-- The sample of the last week's attempts that findings compares. It is densest where it is most recent.
 create or replace function pgbaton._recent_attempts(queue_ids integer[], at timestamptz)
 returns pgbaton.attempt_sample[]
 language plpgsql stable

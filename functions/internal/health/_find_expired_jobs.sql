@@ -1,41 +1,12 @@
--- For health_notes: the queues in which the most jobs expired in the last day, or some just did after failing.
+-- Findings on the queues in which the most jobs expired in the last day, or some just did after failing.
 -- queue_ids: null for all queues.
 create or replace function pgbaton._find_expired_jobs(at timestamptz, queue_ids integer[])
-returns table (queue text, hold text, detail text, finding pgbaton.finding)
+returns setof pgbaton.finding
 language plpgsql stable
 as $$
 begin
     return query
-    select q.name, 'expired', format(
-        '%s in the last day, most recently at %s. Search for jobs in the state "expired" to see which.',
-        case q.last_day when 1 then '1 job' else q.last_day || ' jobs' end || ' expired', q.last_expired_at
-    ) || case when e.jobs > 0 then format(
-        ' %s failed before that. The last error was %s.',
-        case when e.jobs >= 1000 then 'At least 1000' else e.jobs::text end, pgbaton._literal(left(e.error, 200))
-    ) else '' end, pgbaton._finding(
-        case when e.jobs > 0 then 'expired after failing' else 'expired' end, q.name, e.since,
-        format(
-            '%s of %s expired in the last day%s', pgbaton._count_text(q.last_day, 'job'), pgbaton._subject_text(q.name),
-            case when e.jobs >= least(q.last_day, 1000) then '' else ', ' || e.jobs end || ' after failing'
-        ),
-        detail => format('The last one expired %s ago.', pgbaton._duration_text(at - q.last_expired_at)),
-        advice => case
-            when e.jobs > 0 then 'Fix the cause, and enqueue them again if they should still run.'
-            when j.was_late then 'Check how its producer computes the deadline and the due time.'
-            else 'They did not start in time. Check the queue''s workers, pauses and limits.'
-        end,
-        cause => case when e.jobs is null then format(
-            case when j.was_late then 'The last, of %s, was enqueued with a deadline that it could not meet.'
-            else 'The last was of %s.' end, pgbaton._subject_text(q.name, j.job_type)
-        ) end,
-        action => 'find_jobs', error => e.error,
-        arguments => pgbaton._job_search(jsonb_build_object('queue', q.name, 'states', array['expired'])),
-        severity => case
-            when e.last_at > at - interval '15 minutes' then 'critical'
-            when e.jobs > 0 or q.last_expired_at > at - interval '1 hour' then 'warning'
-        end,
-        is_alert => e.last_at > at - interval '15 minutes'
-    )
+    select z.*
     from (
         select n.id, n.name, k.last_day, k.last_expired_at from pgbaton.queue as n
         cross join lateral pgbaton._expiry_counts(n.id, at) as k
@@ -68,6 +39,30 @@ begin
         )
         offset 0
     ) as j on true
+    cross join lateral pgbaton._finding(
+        case when e.jobs > 0 then 'expired after failing' else 'expired' end, q.name, e.since,
+        format(
+            '%s of %s expired in the last day%s', pgbaton._count_text(q.last_day, 'job'), pgbaton._subject_text(q.name),
+            case when e.jobs >= least(q.last_day, 1000) then '' else ', ' || e.jobs end || ' after failing'
+        ),
+        detail => format('The last one expired %s ago.', pgbaton._duration_text(at - q.last_expired_at)),
+        advice => case
+            when e.jobs > 0 then 'Fix the cause, and enqueue them again if they should still run.'
+            when j.was_late then 'Check how its producer computes the deadline and the due time.'
+            else 'They did not start in time. Check the queue''s workers, pauses and limits.'
+        end,
+        cause => case when e.jobs is null then format(
+            case when j.was_late then 'The last, of %s, was enqueued with a deadline that it could not meet.'
+            else 'The last was of %s.' end, pgbaton._subject_text(q.name, j.job_type)
+        ) end,
+        action => 'find_jobs', error => e.error,
+        arguments => pgbaton._job_search(jsonb_build_object('queue', q.name, 'states', array['expired'])),
+        severity => case
+            when e.last_at > at - interval '15 minutes' then 'critical'
+            when e.jobs > 0 or q.last_expired_at > at - interval '1 hour' then 'warning'
+        end,
+        is_alert => e.last_at > at - interval '15 minutes'
+    ) as z
     order by q.last_day desc, q.name;
 end;
 $$;

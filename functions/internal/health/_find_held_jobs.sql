@@ -1,7 +1,7 @@
--- For health_notes: the silent workers that hold jobs, and for each queue the job that a live worker has run longest,
+-- Findings on the silent workers that hold jobs, and for each queue the job that a live worker has run longest,
 -- if it was claimed before the given time. queue_ids: null for all queues.
 create or replace function pgbaton._find_held_jobs(at timestamptz, before timestamptz, queue_ids integer[])
-returns table (queue text, hold text, detail text, finding pgbaton.finding)
+returns setof pgbaton.finding
 language plpgsql volatile
 as $$
 begin
@@ -21,20 +21,22 @@ begin
         where h.is_silent or h.since < before
         order by h.is_silent, case when h.is_silent then h.worker_id else h.queue_id::text end, h.since, h.job_id
     )
-    select
-        q.name, case when f.is_silent then 'silent worker' else 'running' end,
-        case
-            when f.is_silent then format('Worker %s is silent and holds jobs. ', f.worker_id) || coalesce(
-                r.warning,
-                format('Call pgbaton.mark_worker_unresponsive(%s) if it is dead.', pgbaton._literal(f.worker_id))
-            )
-            else format('Job %s has been running on worker %s since %s.', f.job_id, f.worker_id, f.since)
-                || concat(
-                    ' ' || pgbaton._why_long_running(s),
-                    case when f.workers > 1 then format(' %s workers hold such jobs of this queue.', f.workers) end
-                )
-        end,
-        case
+    select (z.finding).*
+    from (
+        select n.*, row_number() over (partition by n.is_silent order by n.since, n.job_id) as rank from found as n
+    ) as f
+    cross join lateral (select n.name from pgbaton.queue as n where n.id = f.queue_id offset 0) as q
+    cross join lateral pgbaton._live_span(f.job_id) as s
+    left join lateral (select n.job_type from pgbaton.lane as n where n.id = s.lane_id offset 0) as l on true
+    left join lateral (
+        select format('The rest of its key %s waits for it.', pgbaton._quoted(s.held_key))
+        from pgbaton._next_in_key(s.queue_id, s.held_key)
+    ) as k (waits) on true
+    left join lateral (
+        select n.* from pgbaton._remedy_for_silence(f.worker_id) as n where f.is_silent offset 0
+    ) as r on true
+    cross join lateral (
+        select case
             when f.is_silent then pgbaton._finding(
                 'silent worker', q.name, pgbaton._silent_since(f.worker_id, f.queue_id, '-infinity', at),
                 format(
@@ -52,25 +54,15 @@ begin
                     pgbaton._duration_text(at - f.since)
                 ),
                 jsonb_build_object('job_id', f.job_id, 'job_type', l.job_type, 'worker_id', f.worker_id),
-                format('It runs on worker %s.', pgbaton._quoted(f.worker_id)),
+                format('It runs on worker %s.', pgbaton._quoted(f.worker_id))
+                || case when f.workers > 1 then format(' %s workers hold such jobs.', f.workers) else '' end,
                 'If its handler hangs, restart that worker, and give the handler a timeout.', 'get_job',
                 jsonb_build_object('job_id', f.job_id), cause => k.waits,
                 severity => case when k.waits is not null then 'critical' end
             )
         end
-    from (
-        select n.*, row_number() over (partition by n.is_silent order by n.since, n.job_id) as rank from found as n
-    ) as f
-    cross join lateral (select n.name from pgbaton.queue as n where n.id = f.queue_id offset 0) as q
-    cross join lateral pgbaton._live_span(f.job_id) as s
-    left join lateral (select n.job_type from pgbaton.lane as n where n.id = s.lane_id offset 0) as l on true
-    left join lateral (
-        select format('The rest of its key %s waits for it.', pgbaton._quoted(s.held_key))
-        from pgbaton._next_in_key(s.queue_id, s.held_key)
-    ) as k (waits) on true
-    left join lateral (
-        select n.* from pgbaton._remedy_for_silence(f.worker_id) as n where f.is_silent offset 0
-    ) as r on true
+        offset 0
+    ) as z (finding)
     where f.rank <= 5
     order by f.is_silent desc, f.rank;
 end;

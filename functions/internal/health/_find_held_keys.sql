@@ -1,48 +1,12 @@
--- For health_notes: the keys of FIFO queues whose next job has waited since before the given time for a holder that is
+-- Findings on the keys of FIFO queues whose next job has waited since before the given time for a holder that is
 -- not due, counted by queue and hold. Repeated snoozes have their own check. queue_ids: null for all queues.
 create or replace function pgbaton._find_held_keys(at timestamptz, before timestamptz, queue_ids integer[])
-returns table (queue text, hold text, detail text, finding pgbaton.finding)
+returns setof pgbaton.finding
 language plpgsql volatile
 as $$
 begin
     return query
-    select f.name, f.hold, format(
-        'In %s, a job has waited for longer than pgbaton.longest_wait behind %s. '
-        'Job %s of key "%s" runs not before %s. %s',
-        case f.keys when 1 then '1 key' else f.keys || ' keys' end,
-        case f.hold when 'backoff' then 'a retry' when 'snooze' then 'a snoozed job' else 'a delayed job' end,
-        f.lo, pgbaton._truncate_text(f.held_key, 100), f.run_at,
-        case
-            when f.hold = 'delay' then format(
-                'Call pgbaton.reschedule_job(%1$L, %2$s) to run job %2$s now if it may run early. If not, enqueue it '
-                'again under another key, and then cancel it.', f.name, f.lo
-            )
-            else coalesce(e.warning, format(
-                'Call pgbaton.reschedule_job(%1$L, %2$s) to run job %2$s now if its cause is gone.', f.name, f.lo
-            ))
-        end
-    ), pgbaton._finding(
-        case f.hold when 'backoff' then 'blocked keys' else 'delayed keys' end, f.name,
-        coalesce(e.failed_at, f.since),
-        format(
-            '%s of %s %s been held up by %s, for up to %s', pgbaton._count_text(f.keys, 'key'),
-            pgbaton._subject_text(f.name), case f.keys when 1 then 'has' else 'have' end,
-            case f.hold when 'backoff' then 'a failing job' when 'snooze' then 'a snooze' else 'a delayed job' end,
-            pgbaton._duration_text(at - coalesce(e.failed_at, f.since))
-        ),
-        jsonb_build_object('job_id', f.lo, 'singleton_key', f.held_key),
-        format(
-            'Job %s of key %s is due in %s.', f.lo, pgbaton._quoted(f.held_key), pgbaton._duration_text(f.run_at - at)
-        ),
-        coalesce(e.warning, case f.hold
-            when 'delay' then 'Run it now if it may run early. If not, enqueue it under another key, and cancel it.'
-            else 'Run it now if the cause is gone.'
-        end),
-        case when e.warning is null then 'reschedule_job' else 'get_job' end,
-        jsonb_strip_nulls(jsonb_build_object('queue', case when e.warning is null then f.name end, 'job_id', f.lo)),
-        case when f.hold <> 'delay' then pgbaton._last_message(f.lo) end,
-        case f.hold when 'backoff' then format('Job %s of key %s keeps failing.', f.lo, pgbaton._quoted(f.held_key)) end
-    )
+    select z.*
     from (
         select distinct on (q.name, h.hold)
             q.id, q.name, h.hold, s.lo, s.held_key, s.run_at, n.since,
@@ -63,6 +27,28 @@ begin
         where f.hold = 'backoff'
         offset 0
     ) as e on true
+    cross join lateral pgbaton._finding(
+        case f.hold when 'backoff' then 'blocked keys' else 'delayed keys' end, f.name,
+        coalesce(e.failed_at, f.since),
+        format(
+            '%s of %s %s been held up by %s, for up to %s', pgbaton._count_text(f.keys, 'key'),
+            pgbaton._subject_text(f.name), case f.keys when 1 then 'has' else 'have' end,
+            case f.hold when 'backoff' then 'a failing job' when 'snooze' then 'a snooze' else 'a delayed job' end,
+            pgbaton._duration_text(at - coalesce(e.failed_at, f.since))
+        ),
+        jsonb_build_object('job_id', f.lo, 'singleton_key', f.held_key),
+        format(
+            'Job %s of key %s is due in %s.', f.lo, pgbaton._quoted(f.held_key), pgbaton._duration_text(f.run_at - at)
+        ),
+        coalesce(e.warning, case f.hold
+            when 'delay' then 'Run it now if it may run early. If not, enqueue it under another key, and cancel it.'
+            else 'Run it now if the cause is gone.'
+        end),
+        case when e.warning is null then 'reschedule_job' else 'get_job' end,
+        jsonb_strip_nulls(jsonb_build_object('queue', case when e.warning is null then f.name end, 'job_id', f.lo)),
+        case when f.hold <> 'delay' then pgbaton._last_message(f.lo) end,
+        case f.hold when 'backoff' then format('Job %s of key %s keeps failing.', f.lo, pgbaton._quoted(f.held_key)) end
+    ) as z
     order by f.hold <> 'backoff', f.since, f.lo  -- so that no note displaces an alarm
     limit 5;
 end;

@@ -1,31 +1,13 @@
--- For health_notes: the open transactions for which a call on a queue, usually an enqueue, has waited for ten seconds.
+-- Findings on the open transactions for which a call on a queue, usually an enqueue, has waited for ten seconds.
 -- Queues share their locks, so a wait may point to several. queue_ids: null for all queues.
 create or replace function pgbaton._find_lock_waits(at timestamptz, queue_ids integer[])
-returns table (queue text, hold text, detail text, finding pgbaton.finding)
+returns setof pgbaton.finding
 language plpgsql volatile
 as $$
 begin
     return query
     with waits as materialized (select w.* from pgbaton._lock_waits() as w)
-    select b.names[1], 'open transaction', concat_ws(
-        ' ',
-        format(
-            'An open transaction (%s) holds up calls on this queue%s.', pgbaton._name_process(b.blocker),
-            ' or on ' || nullif(pgbaton._first_five(b.names[2:]), '')
-        ),
-        f.waiters, 'Commit it or roll it back.',
-        'If it was abandoned, pg_terminate_backend(' || nullif(b.blocker, 0) || ') ends it and discards its changes.'
-    ), pgbaton._finding(
-        'open transaction', b.names[1], b.since,
-        format(
-            'An open transaction (%s) has held up calls on %s for %s', pgbaton._name_process(b.blocker),
-            pgbaton._subject_text(b.names[1]), pgbaton._duration_text(at - b.since)
-        ),
-        jsonb_build_object('pid', nullif(b.blocker, 0)), f.waiters,
-        'Commit it or roll it back. If it was abandoned, end its session, which discards its changes.',
-        case when b.blocker <> 0 then 'pg_terminate_backend' end, jsonb_build_object('pid', b.blocker),
-        is_alert => b.since < pgbaton._long_ago(at)
-    )
+    select z.*
     from (
         select w.blocker, min(w.since) as since, array_agg(distinct q.name order by q.name) as names
         from waits as w
@@ -39,6 +21,17 @@ begin
         limit 5
     ) as b
     cross join lateral pgbaton._why_waited_for(array[b.blocker]) as f (waiters)
+    cross join lateral pgbaton._finding(
+        'open transaction', b.names[1], b.since,
+        format(
+            'An open transaction (%s) has held up calls on %s for %s', pgbaton._name_process(b.blocker),
+            pgbaton._subject_text(b.names[1]), pgbaton._duration_text(at - b.since)
+        ),
+        jsonb_build_object('pid', nullif(b.blocker, 0)), f.waiters,
+        'Commit it or roll it back. If it was abandoned, end its session, which discards its changes.',
+        case when b.blocker <> 0 then 'pg_terminate_backend' end, jsonb_build_object('pid', b.blocker),
+        is_alert => b.since < pgbaton._long_ago(at)
+    ) as z
     order by b.since;
 end;
 $$;

@@ -1,8 +1,8 @@
--- For health_notes: the timed pauses that last longer than from before to at and hold a claimable job, of the 100 that
+-- Findings on the timed pauses that last longer than from before to at and hold a claimable job, of the 100 that
 -- end last. Also the paused queues whose jobs no worker would take, and the queues that a change has stopped.
 -- queue_ids: null for all queues.
 create or replace function pgbaton._find_pauses(at timestamptz, before timestamptz, queue_ids integer[])
-returns table (queue text, hold text, detail text, finding pgbaton.finding)
+returns setof pgbaton.finding
 language plpgsql volatile
 as $$
 declare
@@ -29,21 +29,11 @@ begin
         ) as l
         limit 5
     )
-    select (f.queue).name, case when f.tenant = '' then 'queue pause' else 'tenant pause' end, concat(
-        case when f.tenant = '' then 'The queue' else format('Tenant "%s"', f.tenant) end,
-        format(' is paused until %s, and has jobs that could run.', f.ends_at),
-        ' Job ' || j.job_id || ' asked for the pause.',
-        ' ' || pgbaton._why_own_limits((f.queue).id, f.tenant),
-        (
-            select ' After the pause, ' || k.advice from pgbaton._hold_kinds() as k
-            where k.lacks_worker and k.hold = w.hold
-        ),
-        case
-            when f.tenant = '' then format(' Call pgbaton.resume_queue(%L)', (f.queue).name)
-            else format(' Call pgbaton.resume_tenant(%L, %s)', (f.queue).name, pgbaton._literal(f.tenant))
-        end,
-        ' to end the pause.'
-    ), pgbaton._finding(
+    select z.*
+    from paused as f
+    cross join lateral pgbaton._pausing_job(f.queue, f.tenant) as j (job_id)
+    left join pgbaton._worker_holds(array(select n.lane_id from paused as n), null, at) as w on w.lane_id = f.lane_id
+    cross join lateral pgbaton._finding(
         'timed pause', (f.queue).name, null,
         format(
             '%s %s is paused for another %s', coalesce('Tenant ' || pgbaton._quoted(nullif(f.tenant, ''))
@@ -57,41 +47,41 @@ begin
         'End the pause if its reason is gone.', case when f.tenant = '' then 'resume_queue' else 'resume_tenant' end,
         jsonb_strip_nulls(jsonb_build_object('queue', (f.queue).name, 'tenant', nullif(f.tenant, ''))),
         pgbaton._last_message(j.job_id), 'Job ' || j.job_id || ' asked for the pause.'
-    )
-    from paused as f
-    cross join lateral pgbaton._pausing_job(f.queue, f.tenant) as j (job_id)
-    left join pgbaton._worker_holds(array(select n.lane_id from paused as n), null, at) as w on w.lane_id = f.lane_id
+    ) as z
     order by f.ends_at desc, (f.queue).id, f.tenant;
 
     return query
-    select
-        h.queue, h.hold, format('The queue is paused. After a resume, in %s, %s', min(h.subject), k.advice),
-        pgbaton._finding(
-            'no worker', h.queue, null,
-            format('No worker would take the jobs of the paused %s', pgbaton._subject_text(h.queue)),
-            jsonb_build_object('hold', h.hold), format('In %s, %s', min(h.subject), k.advice),
-            'Start one before you resume the queue.', 'list_workers', severity => 'info', is_alert => false
-        )
-    from pgbaton._holds_of_waiting_lanes(array(
-        select w.lane_id from pgbaton._waits_of_lanes(array(
-            select n.id from pgbaton.queue as n where n.is_paused and (queue_ids is null or n.id = any (queue_ids))
-        ), at, 'infinity') as w
-        where w.list_until is null
-        order by w.since
-    ), at) as h
+    select z.*
+    from (
+        select h.queue, h.hold, min(h.subject) as subject
+        from pgbaton._holds_of_waiting_lanes(array(
+            select w.lane_id from pgbaton._waits_of_lanes(array(
+                select n.id from pgbaton.queue as n where n.is_paused and (queue_ids is null or n.id = any (queue_ids))
+            ), at, 'infinity') as w
+            where w.list_until is null
+            order by w.since
+        ), at) as h
+        group by h.queue, h.hold
+    ) as h
     inner join pgbaton._hold_kinds() as k on k.hold = h.hold and k.lacks_worker
-    group by h.queue, h.hold, k.advice
-    order by 1, 2
+    cross join lateral pgbaton._finding(
+        'no worker', h.queue, null,
+        format('No worker would take the jobs of the paused %s', pgbaton._subject_text(h.queue)),
+        jsonb_build_object('hold', h.hold), format('In %s, %s', h.subject, k.advice),
+        'Start one before you resume the queue.', 'list_workers', severity => 'info', is_alert => false
+    ) as z
+    order by h.queue, h.hold
     limit 5;
 
     return query
-    select q.name, 'queue change', 'No job starts: ' || c.cause, pgbaton._finding(
+    select z.*
+    from pgbaton.queue as q
+    cross join lateral pgbaton._why_queue_changes(q) as c (cause)
+    cross join lateral pgbaton._finding(
         'queue change', q.name, null,
         format('No job of %s starts while a session changes the queue', pgbaton._subject_text(q.name)),
         advice => 'End the open transaction that makes or holds up the change.', cause => 'The ' || c.cause
-    )
-    from pgbaton.queue as q
-    cross join lateral pgbaton._why_queue_changes(q) as c (cause)
+    ) as z
     where (queue_ids is null or q.id = any (queue_ids)) and c.cause is not null
     order by q.name
     limit 5;

@@ -1,15 +1,16 @@
--- For health_notes: the schedules whose last run was left out for a job that has had their key since before the given
+-- Findings on the schedules whose last run was left out for a job that has had their key since before the given
 -- time, and the paused ones that began to miss runs in the week before it. queue_ids: null for all queues.
 create or replace function pgbaton._find_skipped_runs(before timestamptz, queue_ids integer[])
-returns table (queue text, hold text, detail text, finding pgbaton.finding)
+returns setof pgbaton.finding
 language plpgsql volatile
 as $$
 begin
     return query
-    select q.name, 'key', format(
-        'The runs of schedule "%s" are left out, because job %s has had the same key since %s, and the policy of the '
-        'queue allows no other. If they are unrelated, give them different keys.', s.name, s.last_job_id, j.created_at
-    ), pgbaton._finding(
+    select z.*
+    from pgbaton.schedule as s
+    cross join lateral (select n.name from pgbaton.queue as n where n.id = s.queue_id offset 0) as q
+    cross join lateral (select n.created_at from pgbaton.job as n where n.id = s.last_job_id offset 0) as j
+    cross join lateral pgbaton._finding(
         'skipped runs', q.name, j.created_at,
         format(
             'The runs of schedule %s are left out while job %s has their key', pgbaton._quoted(s.name), s.last_job_id
@@ -17,10 +18,7 @@ begin
         jsonb_build_object('schedule', s.name, 'job_id', s.last_job_id),
         advice => 'Find out why that job has not finished. If it is unrelated, give the two different keys.',
         action => 'why_not_running', arguments => jsonb_build_object('job_id', s.last_job_id)
-    )
-    from pgbaton.schedule as s
-    cross join lateral (select n.name from pgbaton.queue as n where n.id = s.queue_id offset 0) as q
-    cross join lateral (select n.created_at from pgbaton.job as n where n.id = s.last_job_id offset 0) as j
+    ) as z
     where not s.is_paused and (queue_ids is null or s.queue_id = any (queue_ids)) and case
         -- A job that a run has enqueued is no older than that run.
         when j.created_at < least(before, s.last_run_at) then (pgbaton._live_span(s.last_job_id)).state <> 'failed'
@@ -29,15 +27,14 @@ begin
     limit 5;
 
     return query
-    select q.name, 'paused schedule', format(
-        'Schedule "%s" is disabled, and has missed its runs since %s.', s.name, s.next_run_at
-    ), pgbaton._finding(
+    select z.*
+    from pgbaton.schedule as s
+    cross join lateral (select n.name from pgbaton.queue as n where n.id = s.queue_id offset 0) as q
+    cross join lateral pgbaton._finding(
         'paused schedule', q.name, s.next_run_at,
         format('Schedule %s is disabled, and misses its runs', pgbaton._quoted(s.name)),
         jsonb_build_object('schedule', s.name), advice => 'Enable it if it should run.', action => 'list_schedules'
-    )
-    from pgbaton.schedule as s
-    cross join lateral (select n.name from pgbaton.queue as n where n.id = s.queue_id offset 0) as q
+    ) as z
     where s.is_paused and s.next_run_at between before - interval '7 days' and before
         and (queue_ids is null or s.queue_id = any (queue_ids))
     order by s.next_run_at desc, s.name

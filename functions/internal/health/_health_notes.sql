@@ -1,6 +1,6 @@
--- The rows of health_notes(), each with its finding. queue_ids: null for all queues.
+-- Long waits that fail no check of health(), because they may be intended. queue_ids: null for all queues.
 create or replace function pgbaton._health_notes(at timestamptz, queue_ids integer[])
-returns table (queue text, hold text, detail text, finding pgbaton.finding)
+returns setof pgbaton.finding
 language plpgsql stable
 as $$
 declare

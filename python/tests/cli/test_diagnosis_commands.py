@@ -14,7 +14,7 @@ from rich.cells import cell_len
 
 from pgbaton import Client
 
-OPTIONAL = "ready_waits job_type_stats outliers why_key_locked payload_changes"
+OPTIONAL = "ready_waits job_type_stats why_key_locked payload_changes"
 
 
 def listed_by(run, said):

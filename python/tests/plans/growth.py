@@ -192,7 +192,6 @@ LATE_JOBS = (
 # What the dashboard, the exporter, doctor and autoscalers call.
 MONITORING = [
     "health()",
-    "health_notes()",
     "findings()",
     "alarms()",
     "slot_usage()",
@@ -215,7 +214,6 @@ MONITORING = [
     "retry_causes()",
     "job_type_stats()",
     "worker_stats()",
-    "outliers()",
 ]
 
 

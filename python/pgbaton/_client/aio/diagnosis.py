@@ -9,7 +9,6 @@ from pgbaton.models import (
     AuditEntry,
     Finding,
     JobTypeStats,
-    Outlier,
     PayloadChange,
     ReadyWait,
     SlotUsage,
@@ -122,17 +121,6 @@ class DiagnosisCalls(Caller):
             list[SlotUsage]: one for each group of queues that share workers.
         """
         return await self._rows(SlotUsage, "slot_usage", {})
-
-    async def outliers(self) -> list[Outlier]:
-        """Job types and workers that differ from their past or from their peers.
-
-        Returns:
-            list[Outlier]: at most five of each kind; none on an ordinary day.
-
-        Raises:
-            NotPermitted: the role may monitor no queue.
-        """
-        return await self._rows(Outlier, "outliers", {})
 
     async def ready_waits(self, queue: str | None = None) -> list[ReadyWait]:
         """How long each queue's next job has been ready, without its delay or earlier attempts.

@@ -24,7 +24,6 @@ from pgbaton.models import (
     FifoStat,
     FoundJobs,
     HealthCheck,
-    HealthNote,
     JobAttempt,
     JobDependency,
     JobInfo,
@@ -295,14 +294,6 @@ class MonitorCalls(OutcomeCalls):
             list[HealthCheck]: each with a sentence that says what was seen and what to do.
         """
         return self._rows(HealthCheck, "health", {})
-
-    def health_notes(self) -> list[HealthNote]:
-        """Long waits that fail no check of `health`, such as a pause or a job that runs for hours.
-
-        Returns:
-            list[HealthNote]: at most five of each kind, with what was seen and what to do.
-        """
-        return self._rows(HealthNote, "health_notes", {})
 
     def kv_get(self, key: Iterable[str]) -> Json:
         """The payload that was stored under a key path when its job failed permanently.

@@ -38,7 +38,10 @@ def health(db: Session) -> str:
 
 
 def notes(db: Session) -> list[str]:
-    return db.one("select array(select hold || ': ' || detail from pgbaton.health_notes())")
+    return db.one(
+        "select array(select concat_ws(' ', kind || ':', headline, cause, detail)"
+        " from pgbaton._health_notes(pgbaton._now(), null))"
+    )
 
 
 @pytest.mark.parametrize(

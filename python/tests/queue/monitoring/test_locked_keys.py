@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from sessions import Clock, Session
 from workers import wait_until
@@ -49,7 +51,7 @@ def test_the_holder_and_all_who_wait_are_named(db: Session, open_session, key):
 def test_health_says_who_waits(db: Session, open_session):
     holder, waiters = open_session(), [open_session(), open_session()]
     snapshot = "select detail from pgbaton.health() where check_name = 'oldest snapshot'"
-    notes = "select * from pgbaton.health_notes()"
+    notes = "select queue, kind, n::text from pgbaton._health_notes(pgbaton._now(), null) as n"
     db.rows(ENQUEUE)
     with Clock(db.conn) as clock:
         holder.begin()
@@ -63,7 +65,7 @@ def test_health_says_who_waits(db: Session, open_session):
         assert (queue, hold) == ("q", "open transaction")
         for text in (note, db.one(snapshot)):
             assert all(f"session {waiter.pid}" in text for waiter in waiters)
-            assert f"pg_terminate_backend({holder.pid})" in text
+            assert re.search(rf"pg_terminate_backend\W.*{holder.pid}", text)
             assert "stay fast" not in text
 
         clock.advance("-10 minutes")
