@@ -1,10 +1,10 @@
-"""Arguments and rows of report_and_claim and complete_and_claim."""
+"""Arguments and rows of report_and_claim."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import cached_property, lru_cache
 from typing import Any, TypeAlias
@@ -43,14 +43,6 @@ class FixedSubscriptions(tuple[Subscription, ...]):
     @cached_property
     def json(self) -> str | None:
         return subscription_list(list(self))
-
-
-@dataclass(frozen=True, slots=True)
-class NextJobRow(ClaimedJob):
-    """The columns of complete_and_claim, for drivers that return rows as JSON."""
-
-    verdict: str
-    ordinal: int
 
 
 class ExchangeRow:

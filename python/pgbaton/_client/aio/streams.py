@@ -28,7 +28,6 @@ log = logging.getLogger("pgbaton.streams")
 UNDELIVERED = "context canceled: the stream ended before the job was delivered"
 ENDS_JOBS = {
     "acknowledge_cancellation",
-    "complete_and_claim",
     "complete_announced",
     "complete_claim",
     "complete_job",
@@ -187,12 +186,8 @@ def _ended(function: str, given: Required, rows: Rows) -> list[int]:
         return []
     if (job_id := given.get("job_id")) is not None:
         return [int(str(job_id))]
-    job_ids = given.get("job_ids")
-    if job_ids is None:
+    if given.get("job_ids") is None:
         return []
-    if function == "complete_and_claim":  # returns the jobs that it refused
-        refused = {job_id for verdict, _, job_id, *_ in rows if verdict != "claimed"}
-        return [job_id for job_id in _ids(str(job_ids)) if job_id not in refused]
     return [job_id for _, job_id, verdict in rows if verdict == "ok"]
 
 

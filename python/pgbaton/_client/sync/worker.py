@@ -10,7 +10,6 @@ from typing import Any
 from pgbaton._client.calls import json_object
 from pgbaton._client.protocol import (
     ExchangeRow,
-    NextJobRow,
     Subscription,
     exchange,
     outcome_list,
@@ -44,12 +43,10 @@ from pgbaton.models import (
     JobReport,
     JobState,
     JobStatus,
-    NextJobs,
     Progress,
     Sleep,
     Verdict,
     job_state,
-    next_jobs,
 )
 
 
@@ -250,62 +247,6 @@ class WorkerCalls(Caller):
             lease_token=integer(lease_token),
             results=result_values(self._encoder.results(results, job_ids)),
         )
-
-    def complete_and_claim(
-        self,
-        job_ids: Iterable[int],
-        lease_token: int | None,
-        worker_id: str,
-        queues: Iterable[str] | None = None,
-        job_types: Iterable[str] | None = None,
-        tags: Iterable[str] | None = None,
-        batch_size: int | None = None,
-        lease: Interval | None = None,
-        results: Iterable[Json] | None = None,
-    ) -> NextJobs:
-        """Completes the jobs of the last batch and claims the next batch, in one call.
-
-        Equivalent to `complete_jobs` followed by `claim_job_batch`, in one transaction: a key that
-        a job held is passed on before the claim. A claim that fails does not undo the completions:
-        it returns no jobs, the server sends a warning, and the next claim raises.
-
-        Args:
-            job_ids (Iterable[int]): completed ones; empty to claim only.
-            lease_token (int): their claim's token; None: not checked, which a FIFO queue refuses.
-            worker_id (str): name of the worker, 1 to 255 bytes.
-            queues (Iterable[str]): the queues to claim from; default all.
-            job_types (Iterable[str]): only these job types; default all.
-            tags (Iterable[str]): only jobs that carry all of them; default {}.
-            batch_size (int): maximum number of jobs, 1 to 100000; default 10.
-            lease (timedelta): how long they are held; default the queue's.
-            results (Iterable[Json]): one for each of job_ids, None for none; default none.
-
-        Returns:
-            NextJobs: the jobs that are leased now, all with the same lease_token, and a verdict for
-            each of job_ids that was refused.
-
-        Raises:
-            UnknownQueue: there is no such queue, and no job_ids were given.
-            psycopg.errors.NullValueNotAllowed: job_ids contains None.
-            psycopg.errors.InvalidParameterValue: an argument is out of range or an empty list.
-            psycopg.errors.ArraySubscriptError: job_ids and results differ in length.
-            PayloadTooLarge: a result has more than 16 MB, 500 levels or 4,000 digits of a number;
-                then none is completed and none claimed.
-        """
-        required = {
-            "job_ids": integers(job_ids),
-            "lease_token": integer(lease_token),
-            "worker_id": text(worker_id),
-        }
-        optional = {
-            "queues": texts(queues),
-            "job_types": texts(job_types),
-            "tags": texts(tags),
-            "batch_size": integer(batch_size),
-            "lease": interval(lease),
-            "results": result_values(self._encoder.results(results, job_ids)),
-        }
-        return next_jobs(*self._call("complete_and_claim", required, optional, NextJobRow))
 
     def report_and_claim(
         self,
