@@ -88,23 +88,23 @@ test: $(VENV)/.dev ## run the fast tests, which use every public function, comma
 test-integration: tools $(VENV)/.dev build/node build/axe ## run the tests marked slow
 	@$(call timed,test-integration,$(call run_tier,integration))
 
-tier-sql: build
+tier-sql: build pgtap
 	@$(call timed,$(TIER) pgTAP,$(PY) pgtap/run.py $(TIER_FLAGS) $(SAMPLE) $(TEST_FLAGS))
 
 tier-python:
 	@$(call timed,$(TIER) pytest,$(PYTEST) $(TIER_FLAGS) -m "not (spark or proof)" --ignore=python/tests/spark \
 		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-$(TIER).xml)
 
-test-sql: $(VENV)/.dev build ### run the pgTAP files on the newest PostgreSQL here, and a sample on the others
+test-sql: $(VENV)/.dev build pgtap ### run the pgTAP files on the newest PostgreSQL here, and a sample on the others
 	@$(call timed,test-sql,$(PY) pgtap/run.py $(SAMPLE) $(TEST_FLAGS))
 
 # test-sql covers the oldest and the newest supported major.
-MAJORS_NEEDS := $(VENV)/.dev build build/postgresql-16 build/postgresql-17
+MAJORS_NEEDS := $(VENV)/.dev build pgtap build/postgresql-16 build/postgresql-17
 MAJORS_FLAGS := $(addprefix --bindir $(CURDIR)/build/postgresql-,16/bin 17/bin)
 test-majors: $(MAJORS_NEEDS) ### the pgTAP files on those in between
 	@$(call timed,test-majors,$(PY) pgtap/run.py $(MAJORS_FLAGS))
 
-coverage: $(VENV)/.dev build profiler ### statement coverage of the PL/pgSQL functions
+coverage: $(VENV)/.dev build pgtap profiler ### statement coverage of the PL/pgSQL functions
 	@$(call timed,coverage,$(PY) pgtap/coverage.py)
 
 test-python: $(VENV)/.dev ### run pytest without the slow and Spark tests

@@ -41,7 +41,7 @@ proof: ### run the parts below that have not passed on this code, and sum up (ta
 proof-lint: $(VENV)/.dev ### sqlfluff on all SQL; `make lint` gives it only what changed since the last release
 	@$(part) $(VENV)/bin/sqlfluff lint --processes 0 $(LINTED_SQL)
 
-proof-sql: profiler $(VENV)/.dev build ### every pgTAP file, unsampled, on each installed PostgreSQL
+proof-sql: profiler $(VENV)/.dev build pgtap ### every pgTAP file, unsampled, on each installed PostgreSQL
 	@$(part) $(PY) pgtap/run.py $(TEST_FLAGS) --output $(results)
 
 proof-majors: $(MAJORS_NEEDS) ### the same on PostgreSQL 16 and 17
@@ -103,7 +103,7 @@ $(SPARK): proof-spark-%: $(PROOF_NEEDS) $(VENV)/.demo $(LONG_SPARK_NEEDS)
 proof-oldest-spark: $(VENV)/.dev $(VENV)/.demo oldest-pyspark ### the short Spark suite on PySpark 3.5
 	@$(part) env $(call on_pyspark,$(firstword $(OLDER_PYSPARKS))) --junitxml=$(results)/junit.xml
 
-proof-coverage: profiler $(VENV)/.dev build ### statement coverage
+proof-coverage: profiler $(VENV)/.dev build pgtap ### statement coverage
 	@$(part) $(PY) pgtap/coverage.py
 
 proof-summary: ### name the parts that are missing or stale, and count the tests of the others

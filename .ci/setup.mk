@@ -1,7 +1,7 @@
 # Installs what the targets of the Makefile need: Python packages and programs (docs/dependencies.md).
 # All output goes to stderr, because `make -s db` prints the DSN to stdout.
 
-.PHONY: lock oldest-pyspark test-lowest test-pythons
+.PHONY: lock oldest-pyspark pgtap test-lowest test-pythons
 
 LOCK := .ci/constraints.txt
 UV := $(VENV)/bin/uv
@@ -32,9 +32,12 @@ install_extras = { echo "installing Python packages into $(VENV): $(1)"; \
 	$(call timed,packages of $(1),$(locked) .ci/install.sh $(PY) -e '.$(2)' && $(compile)); } >&2
 programs = $(locked) $(PY) .ci/programs.py
 
-# Programs that tests run. It names those that it cannot get, and succeeds.
-tools: $(VENV)/.embedded
+# Programs that tests run. Only pgTAP is required: it names the others that it cannot get, and succeeds.
+tools: $(VENV)/.embedded pgtap
 	@$(programs) tools
+
+pgtap: $(VENV)/.embedded ### get pgTAP from Debian's package; the test targets do that themselves
+	@$(PY) pgtap/framework.py
 
 # A server that counts the statements of functions.
 profiler:

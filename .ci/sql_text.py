@@ -77,11 +77,7 @@ def main() -> int:
         *ROOT.glob("migrations/**/*.sql"),
         *(f for f in ROOT.glob("pgtap/**/*.[ps]*") if f.suffix in (".pg", ".sql")),
     ]
-    sources = {
-        file.relative_to(ROOT): file.read_text("utf-8")
-        for file in sorted(files)
-        if "vendor" not in file.parts
-    }
+    sources = {file.relative_to(ROOT): file.read_text("utf-8") for file in sorted(files)}
     found = wrong(sources)
     print("\n".join(found) or f"{len(sources)} SQL files are clean inside and outside of bodies")
     return int(bool(found))

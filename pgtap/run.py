@@ -37,9 +37,10 @@ from urllib.parse import urlsplit, urlunsplit
 
 PGTAP = Path(__file__).resolve().parent
 ROOT = PGTAP.parent
-sys.path.insert(0, str(ROOT / "python"))
+sys.path[:0] = [str(ROOT / "python"), str(PGTAP)]
 sys.path.append(str(ROOT / "python" / "tests" / "helpers"))
 
+import framework  # noqa: E402
 import path_list  # noqa: E402
 import public_api  # noqa: E402
 
@@ -209,7 +210,7 @@ def make_template(target: Target, template: str) -> None:
     target.query(
         template,
         "begin; create schema tap; grant usage on schema tap to public;\n"
-        + (PGTAP / "vendor" / "pgtap.sql").read_text("utf-8")
+        + framework.read()
         + "commit;\n",
     )
     target.query(template, "begin;\n" + _assemble.statements(ROOT) + "commit;\n")

@@ -30,7 +30,7 @@ PAGES = ["ARCHITECTURE.md", "CHANGELOG.md", "LICENSE", "README.md", "SECURITY.md
 IN_THE_SDIST = [
     ".ci/run", ".sqlfluff", "Makefile", "bench/run.py", "docs/tutorial.md",
     "functions/worker/claim_job_batch.sql", "migrations/releases.txt", "mkdocs.yml",
-    "pgtap/run.py", "pgtap/vendor/pgtap.sql", "python/docs/states.py", "python/make_sync.py",
+    "pgtap/run.py", "pgtap/framework.py", "python/docs/states.py", "python/make_sync.py",
     "python/tests/conftest.py", "sql/pgbaton.control",
 ]  # fmt: skip
 

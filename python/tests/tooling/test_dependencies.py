@@ -4,17 +4,18 @@ import hashlib
 import json
 import os
 import runpy
-import shutil
 import subprocess
 import tomllib
 
 import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
+from prerequisites import require
 
 from pgbaton import _assemble, embedded
 from pgbaton._packaging import debian
 from pgbaton.demo import _java
+from pgtap import framework
 
 pytestmark = pytest.mark.slow
 
@@ -138,21 +139,31 @@ def test_the_setup_names_the_tools_that_it_cannot_get(install, capsys):
     assert "run apt-get install curl default-jdk-headless" in capsys.readouterr().err
 
 
-@pytest.mark.skipif(not shutil.which("apt-get"), reason="only for systems with apt")
-def test_the_driver_is_downloaded_without_package_lists(tmp_path, monkeypatch):
-    control = f"Package: {debian.JDBC_PACKAGE}\nVersion: 1\nArchitecture: all\n"
-    write(tmp_path / "source/DEBIAN/control", control)
-    (tmp_path / "source/DEBIAN").chmod(0o755)
-    write(tmp_path / "source/usr/share/java/postgresql.jar", "driver")
-    subprocess.run(["dpkg-deb", "-b", "source", "jdbc.deb"], cwd=tmp_path, check=True)
-    archive = (tmp_path / "jdbc.deb").read_bytes()
-    digest = hashlib.sha256(archive).hexdigest()
-    index = f"{control}Filename: ./jdbc.deb\nSize: {len(archive)}\nSHA256: {digest}\n"
-    write(tmp_path / "Packages", index)
+@pytest.fixture
+def offer(tmp_path, monkeypatch):
+    """An apt without package lists, and a function that gives it one package with one file."""
+    require("apt-get")
     write(tmp_path / "etc/apt/sources.list", f"deb [trusted=yes] copy:{tmp_path} ./\n")
     write(tmp_path / "apt.conf", f'Dir "{tmp_path}"; Dir::State::status "/dev/null";\n')
     monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
     monkeypatch.setenv("PGBATON_PROGRAMS", str(tmp_path / "programs"))
+
+    def publish(package, file, text):
+        control = f"Package: {package}\nVersion: 1\nArchitecture: all\n"
+        write(tmp_path / "source/DEBIAN/control", control)
+        (tmp_path / "source/DEBIAN").chmod(0o755)
+        write(tmp_path / "source" / file, text)
+        subprocess.run(["dpkg-deb", "-b", "source", "one.deb"], cwd=tmp_path, check=True)
+        archive = (tmp_path / "one.deb").read_bytes()
+        digest = hashlib.sha256(archive).hexdigest()
+        index = f"{control}Filename: ./one.deb\nSize: {len(archive)}\nSHA256: {digest}\n"
+        write(tmp_path / "Packages", index)
+
+    return publish
+
+
+def test_the_driver_is_downloaded_without_package_lists(offer, tmp_path, monkeypatch):
+    offer(debian.JDBC_PACKAGE, "usr/share/java/postgresql.jar", "driver")
     monkeypatch.setattr(debian, "SYSTEM_JAR", tmp_path / "postgresql.jar")
 
     assert debian.jdbc_jar() is None
@@ -160,3 +171,19 @@ def test_the_driver_is_downloaded_without_package_lists(tmp_path, monkeypatch):
     assert debian.jdbc_jar().read_text() == "driver"
     with pytest.raises(debian.DownloadError, match=r"apt-get failed: .*absent"):
         debian.unpack("absent", tmp_path)
+
+
+def test_pgtap_is_installed_or_downloaded_or_an_error(offer, tmp_path, monkeypatch):
+    monkeypatch.setattr(framework, "SYSTEM_ROOT", tmp_path / "system")
+    with pytest.raises(RuntimeError, match="pgTAP is missing: run make pgtap"):
+        framework.read()
+    with pytest.raises(SystemExit, match="cannot get pgTAP: apt-get failed"):
+        framework.main()
+
+    script = "usr/share/postgresql/17/extension/pgtap.sql"
+    offer("postgresql-17-pgtap", script, "downloaded")
+    framework.main()
+    assert framework.read() == "downloaded"
+
+    write(tmp_path / "system" / script, "installed")
+    assert framework.read() == "installed"
