@@ -79,7 +79,7 @@ fmt: $(VENV)/.dev ## format Python and the SQL outside function bodies
 sync: $(VENV)/.dev ### write the client without async from the one with it
 	$(PY) python/make_sync.py
 
-# The mark `slow`, or a line in python/tests/slow_tests.txt, moves a test from the fast tier to the integration tier.
+# A test's mark or folder decides its tier (python/tests/README.md).
 run_tier = $(MAKE) --no-print-directory --keep-going tier-sql tier-python TIER_FLAGS="--tier=$(1) $(2)" TIER=$(1)
 
 test: $(VENV)/.dev ## run the fast tests, which use every public function, command and route
@@ -92,7 +92,7 @@ tier-sql: build pgtap
 	@$(call timed,$(TIER) pgTAP,$(PY) pgtap/run.py $(TIER_FLAGS) $(SAMPLE) $(TEST_FLAGS))
 
 tier-python:
-	@$(call timed,$(TIER) pytest,$(PYTEST) $(TIER_FLAGS) -m "not (spark or proof)" --ignore=python/tests/spark \
+	@$(call timed,$(TIER) pytest,$(PYTEST) $(TIER_FLAGS) --ignore=python/tests/spark \
 		-n $(TEST_PROCESSES) $(SAMPLE) --junitxml=build/junit-$(TIER).xml)
 
 test-sql: $(VENV)/.dev build pgtap ### run the pgTAP files on the newest PostgreSQL here, and a sample on the others

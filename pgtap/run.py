@@ -41,7 +41,6 @@ sys.path[:0] = [str(ROOT / "python"), str(PGTAP)]
 sys.path.append(str(ROOT / "python" / "tests" / "helpers"))
 
 import framework  # noqa: E402
-import path_list  # noqa: E402
 import public_api  # noqa: E402
 
 from pgbaton import _assemble, embedded  # noqa: E402
@@ -55,7 +54,7 @@ SAMPLED_SHARE = 0.15
 # These files run on every server that has the extension, and on no other.
 NEEDED_EXTENSIONS = {PGTAP / "lint.pg": "plpgsql_check"}
 SLOW = "-- mark: slow"
-SLOW_TESTS = ROOT / "python" / "tests" / "slow_tests.txt"
+SLOW_FOLDERS = (PGTAP / "plans", PGTAP / "text", PGTAP / "time")
 # A backend reports its calls when it exits, which may be after psql has.
 CALLED_FUNCTIONS = """
     select pg_terminate_backend(pid, 10000) from pg_stat_activity
@@ -280,13 +279,13 @@ def run_target(
     """Runs the files; `look` gets the server and the database of each before it is dropped."""
     prefix = f"pgbaton_tap_{os.getpid()}"
     template = f"{prefix}_template"
-    rank = path_list.longest_first(ROOT)
     try:
         make_template(target, template)
         with ThreadPoolExecutor(args.jobs) as pool:
+            # Backwards, so that the short files of functions/ fill the end of the run.
             futures = [
                 pool.submit(run_file, target, path, f"{prefix}_{n}", template, args, look)
-                for n, path in enumerate(sorted(files, key=lambda path: rank(display_name(path))))
+                for n, path in enumerate(reversed(files))
             ]
             return [future.result() for future in futures]
     finally:
@@ -346,10 +345,6 @@ def write_junit(results: list[Result], path: Path) -> None:
             skipped=str(result.count("skipped") + result.count("todo")),
             time=f"{result.seconds:.3f}",
         )
-        if result.public_calls:
-            properties = ET.SubElement(suite, "properties")
-            for function in result.public_calls:
-                ET.SubElement(properties, "property", name="uses", value=function)
 
         def case(name: str, suite: ET.Element = suite, of: Result = result) -> ET.Element:
             return ET.SubElement(suite, "testcase", classname=of.name, name=text(name))
@@ -460,13 +455,16 @@ def files_for(target: Target, files: list[Path], share: float) -> list[Path]:
     return list(filter(is_chosen, files))
 
 
+def is_slow(file: Path) -> bool:
+    in_slow_folder = any(map(file.is_relative_to, SLOW_FOLDERS))
+    return in_slow_folder or SLOW in file.read_text("utf-8").splitlines()
+
+
 def files_of_tier(files: list[Path], tier: str | None, is_newest: bool) -> list[Path]:
-    """The fast tier is the files that are neither marked nor listed, on the newest server."""
+    """The fast tier is the files that are not slow, on the newest server."""
     if tier is None:
         return files
-    fast = {f for f in files if is_newest and SLOW not in f.read_text("utf-8").splitlines()}
-    fast -= {ROOT / name for name in path_list.read(SLOW_TESTS)}
-    return [file for file in files if (file in fast) == (tier == "fast")]
+    return [file for file in files if (is_newest and not is_slow(file)) == (tier == "fast")]
 
 
 def public_functions() -> set[str]:

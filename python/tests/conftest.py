@@ -45,8 +45,6 @@ def pytest_collection() -> Generator[None, object, object]:
 
 
 def pytest_itemcollected(item: pytest.Function) -> None:
-    if "browser" in item.fixturenames:
-        item.add_marker(pytest.mark.slow)
     if IS_PROOF:
         limit = item.get_closest_marker("timeout")
         seconds = limit.args[0] if limit else float(item.config.getini("timeout"))

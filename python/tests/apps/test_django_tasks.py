@@ -333,6 +333,7 @@ def test_a_result_that_does_not_exist(id: Any, in_block: bool, shop: Shop) -> No
     assert job_count(shop) == 1
 
 
+@pytest.mark.slow
 def test_the_result_of_another_task_and_of_no_task(shop: Shop) -> None:
     from shop.tasks import add, note
 

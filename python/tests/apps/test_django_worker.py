@@ -162,6 +162,7 @@ def test_assert_task_enqueued(in_test_case: None) -> None:
     assert '+       "b": 2' in str(caught.value)
 
 
+@pytest.mark.slow
 def test_the_worker_runs_tasks(shop: Shop, caplog: pytest.LogCaptureFixture, site: str) -> None:
     from shop.models import Order
     from shop.tasks import add_async, attempt, fail, note, note_async, ship

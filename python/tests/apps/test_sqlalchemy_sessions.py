@@ -11,6 +11,8 @@ from sqlalchemy.pool import NullPool
 
 from pgbaton import AsyncClient, Client, UnknownQueue
 
+pytestmark = pytest.mark.slow
+
 ONE, OTHER = table("one", column("id")), table("other", column("id"))
 
 
@@ -18,7 +20,6 @@ def url(dsn, driver):
     return make_url(dsns.url(dsn, f"+{driver}"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
 def test_an_error_has_both_classes(dsn, driver):
     async def enqueue():

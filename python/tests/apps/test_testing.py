@@ -36,6 +36,8 @@ from pgbaton import (
 from pgbaton._connection.dsn import resolve, sqlalchemy_url
 from pgbaton.testing import _database, advance_clock, assert_enqueued, clean, enqueued, run_jobs
 
+pytestmark = pytest.mark.slow
+
 DAY = timedelta(days=1)
 done: list[Any] = []
 
@@ -170,7 +172,6 @@ def test_failures_are_raised_and_retries_run_as_time_continues(way: Any, test_ds
         assert_enqueued(to, flaky, {"fails": 9}, state="failed", attempt=3)
 
 
-@pytest.mark.slow
 @each_way
 def test_run_jobs_handles_the_exceptions_of_handlers(way: Any, test_dsn: str) -> None:
     told: list[Any] = []
@@ -312,7 +313,6 @@ async def with_async_client(dsn: str, work: Any) -> None:
         await clean(client)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "way", [with_asyncpg, with_async_session, with_async_connection, with_async_client]
 )
@@ -560,7 +560,6 @@ def test_sqlalchemy_and_pgbaton_read_the_url_as_libpq_reads_the_dsn(parts):
     assert conninfo_to_dict(resolve(address)) == parts
 
 
-@pytest.mark.slow
 def test_advance_waits_for_rates_but_not_for_blocked_jobs(test_dsn):
     with own_transaction(test_dsn) as connection:
         client = Client(connection=connection)
@@ -633,7 +632,6 @@ async def test_engines(pgbaton_url):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("server", ["given", "embedded"])
 def test_the_pytest_plugin_provides_its_fixtures(
@@ -663,7 +661,6 @@ def is_installed() -> bool:
     return any(point.value == "pytest_pgbaton" for point in entry_points(group="pytest11"))
 
 
-@pytest.mark.slow
 def test_the_plugin_imports_nothing_of_pgbaton() -> None:
     code = "import sys, pytest_pgbaton; sys.exit(any(m == 'pgbaton' for m in sys.modules))"
     subprocess.run([sys.executable, "-c", code], check=True)

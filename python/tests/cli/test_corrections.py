@@ -6,6 +6,8 @@ import pytest
 from commands import fail_one
 from internals import expire_lease
 
+pytestmark = pytest.mark.slow
+
 NUMBER = "12345678901234567890.123456789012345678900"
 PAYLOAD = f'{{"amount": {NUMBER}}}'
 

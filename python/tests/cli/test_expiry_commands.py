@@ -8,6 +8,8 @@ from pgbaton import JobNotCompleted, Retry, Worker, task
 from pgbaton.metrics import Collector
 from pgbaton.testing import run_jobs
 
+pytestmark = pytest.mark.slow
+
 PAST, FUTURE = datetime(2020, 1, 1, tzinfo=UTC), datetime(2090, 1, 1, tzinfo=UTC)
 HOUR = timedelta(hours=1)
 

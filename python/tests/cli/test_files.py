@@ -53,6 +53,7 @@ def test_encodings_and_line_ends(enqueue, name, encoding):
     assert [(job.singleton_key, job.payload) for job in jobs] == [(row["id"], row) for row in ROWS]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ENCODINGS)
 def test_a_payload_file(run, client, tmp_path, encoding):
     file = tmp_path / "payload"

@@ -19,6 +19,8 @@ from pgbaton._serde.json_text import read
 from pgbaton.cli._filters import contained
 from pgbaton.cli._io import instant
 
+pytestmark = pytest.mark.slow
+
 
 def ids(run: Command, *options: object) -> list[int]:
     return [job["id"] for job in run.json("job", "list", *options)["jobs"]]
@@ -104,7 +106,6 @@ def test_a_job_with_its_attempts(run: Command, client: Client) -> None:
     assert run.json("job", "show", job_id, "--attempts", 0)["attempts"] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "done", "state"),
     [
@@ -159,7 +160,6 @@ def test_all_matching_jobs_are_moved(
     assert "a holiday" in str(client.list_audit("mail")[0].reason)
 
 
-@pytest.mark.slow
 def test_matching_jobs_are_counted_before_confirmation(
     run: Command, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -198,7 +198,6 @@ def test_a_lost_connection_reports_the_progress_so_far(
     assert "The others are unchanged." in said.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments",
     [

@@ -14,6 +14,8 @@ from pgbaton import Client, _assemble
 from pgbaton.cli import _hints
 from pgbaton.cli._app import COMMANDS, GROUPS, name_of
 
+pytestmark = pytest.mark.slow
+
 # Functions that hints name and that no command calls.
 ONLY_SQL = {
     "ended_jobs_offset",
@@ -58,7 +60,6 @@ def test_every_argument_in_a_hint_becomes_an_option() -> None:
     assert [hint for hint in hints() if "=>" in _hints.in_commands(hint)] == []
 
 
-@pytest.mark.slow
 def test_the_commands_exist(run: Command) -> None:
     for command in _hints.COMMANDS.values():
         words, *options = re.split(" (?=--)", command)

@@ -9,6 +9,8 @@ import pytest
 
 from pgbaton._client import ignored_keys
 
+pytestmark = pytest.mark.slow
+
 LINES = '{"id": 1}\n{"id": 2}\n'
 
 
@@ -16,7 +18,6 @@ def commands_in(text):
     return [shlex.split(command) for command in re.findall("`pgbaton ([^`]*)`", text)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("queue", ["mail", "it's new", "-x"])
 @pytest.mark.parametrize("remedy", [0, 1], ids=["order", "silence"])
 def test_a_file_and_doctor_warn_until_a_named_command_is_run(run, client, queue, remedy):

@@ -26,6 +26,8 @@ from prometheus_client.parser import text_string_to_metric_families
 from pgbaton import Client, _assemble
 from pgbaton.metrics import Collector
 
+pytestmark = pytest.mark.slow
+
 DOCS = _assemble.source_root() / "docs"
 MONITORING = DOCS / "monitoring"
 Samples = dict[tuple[str, frozenset[tuple[str, str]]], float]
@@ -222,7 +224,6 @@ def test_the_monitor_role_is_enough(busy: Client, dsn: str) -> None:
         assert value(read(Client(connection=conn)), "pgbaton_up") == 1
 
 
-@pytest.mark.slow
 def test_the_command_serves_metrics(run: Command, busy: Client, dsn: str) -> None:
     program = subprocess.Popen(
         [sys.executable, "-m", "pgbaton.cli", "metrics", "--port", "0", "--dsn", dsn],
@@ -329,7 +330,6 @@ def test_every_alert_says_what_to_do() -> None:
     assert all(name in page for name in names)
 
 
-@pytest.mark.slow
 def test_promtool_accepts_the_metrics_and_alerts(busy: Client, tmp_path: Path) -> None:
     require("promtool")
 

@@ -4,6 +4,8 @@ import psycopg
 import pytest
 from commands import fail_one
 
+pytestmark = pytest.mark.slow
+
 NOTHING = "nothing was changed"
 
 
@@ -124,7 +126,6 @@ def test_a_long_line_of_a_key_is_a_lower_bound(run, client):
     assert "estimates" in run("key", "busiest", "orders").stderr
 
 
-@pytest.mark.slow
 def test_one_tenants_dead_letters_hide_no_others(run, client, caplog):
     def fail(tenant, jobs):
         ids = client.enqueue_batch("mail", range(jobs), tenant=tenant)

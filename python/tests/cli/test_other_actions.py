@@ -8,6 +8,8 @@ from commands import fail_one
 
 from pgbaton.cli._hints import in_commands
 
+pytestmark = pytest.mark.slow
+
 TAG = "it's -a tag"
 
 

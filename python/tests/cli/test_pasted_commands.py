@@ -52,6 +52,7 @@ def test_a_shell_reads_each_word_back(shell):
     assert words_of(line, shutil.which(shell)) == names
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*NAMES, *WITH_CONTROLS])
 def test_a_tenant_is_resumed(run, client, name):
     client.set_tenant_mode("mail")
@@ -61,6 +62,7 @@ def test_a_tenant_is_resumed(run, client, name):
     assert len(client.claim_job_batch("w")) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", [AWKWARD + "\n", "\x01" * 1024, "\\" * 1024], ids=range(3))
 @pytest.mark.parametrize("queue", ["orders", AWKWARD])
 def test_a_key_is_resumed(run, client, queue, key):
@@ -125,6 +127,7 @@ def test_advice_without_names_shows_what_must_be_added():
     assert in_commands("pgbaton.set_queue_limits()") == "`pgbaton queue limit OPTIONS`"
 
 
+@pytest.mark.slow
 def test_doctor_wraps_no_command(run, client, monkeypatch):
     fail_one(client)
     commands = re.findall("`.*?`", run("doctor").stdout)

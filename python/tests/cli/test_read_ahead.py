@@ -14,6 +14,8 @@ from pgbaton import Client
 from pgbaton._client import payload_size
 from pgbaton.cli import _enqueue, _load
 
+pytestmark = pytest.mark.slow
+
 BATCH = 4
 HELD = '{"dedup_id": "held", "on_duplicate": "error"}'
 FIRST_BATCH = ["{}", "{}", HELD, "{}"]

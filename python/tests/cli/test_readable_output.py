@@ -99,6 +99,7 @@ def test_audit_does_not_shorten_a_reason(run, client):
     assert reason in run.out("audit")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [

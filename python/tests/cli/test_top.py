@@ -26,6 +26,8 @@ from pgbaton.cli._listing import Column, Listing
 from pgbaton.cli._screen import Rates, Screen
 from pgbaton.cli._top import keys_in
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def screen(client: Client) -> Screen:
@@ -204,7 +206,6 @@ def terminal(client: Client, dsn: str) -> Iterator[tuple[subprocess.Popen[bytes]
     os.close(ours)
 
 
-@pytest.mark.slow
 def test_the_program_acts_on_keys_and_quits(
     client: Client, terminal: tuple[subprocess.Popen[bytes], int, Expect]
 ) -> None:
@@ -223,7 +224,6 @@ def test_the_program_acts_on_keys_and_quits(
 LONG = "a queue whose name has fifty-five bytes, which is a lot"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [40, 80, 120, 200])
 @pytest.mark.parametrize("height", [24, 50])
 def test_a_frame_is_complete_in_a_small_terminal(

@@ -8,6 +8,8 @@ from internals import age_heartbeats
 
 from pgbaton import JobState
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def held(client):

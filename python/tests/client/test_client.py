@@ -206,6 +206,7 @@ class Shouted(Loader):
         return "anything"
 
 
+@pytest.mark.slow
 def test_the_applications_psycopg_adapters_do_not_affect_the_client(
     client: Client, dsn: str
 ) -> None:

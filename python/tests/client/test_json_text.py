@@ -47,6 +47,7 @@ def written(draw: st.DrawFn, depth: int = 3) -> str:
     return before + text + after
 
 
+@pytest.mark.slow
 @given(PLAIN)
 @example({})
 @example([[], {}, [[]], [{}], {"": {}}])

@@ -15,6 +15,8 @@ from psycopg.conninfo import make_conninfo
 
 from pgbaton import AsyncClient, Client, JobNotCompleted, UnknownJob, _assemble, task
 
+pytestmark = pytest.mark.slow
+
 DOCS = _assemble.source_root() / "docs"
 PAGE = (DOCS / "tasks.md").read_text("utf-8") + (DOCS / "roles-reference.md").read_text("utf-8")
 TOKEN = "sixteen characters, ünicode too"  # noqa: S105

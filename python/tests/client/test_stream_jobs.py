@@ -22,6 +22,8 @@ from pgbaton._client.aio.queue import QueueCalls
 from pgbaton._client.aio.streams import ENDS_JOBS, ENDS_OTHERS
 from pgbaton._client.aio.worker import WorkerCalls
 
+pytestmark = pytest.mark.slow
+
 PATIENCE = 60
 Conn = psycopg.Connection[Any]
 
@@ -188,7 +190,6 @@ def test_jobs_are_selected_oldest_first(dsn: str, client: Client) -> None:
     run(dsn, story)
 
 
-@pytest.mark.slow
 def test_assigned_jobs_never_exceed_the_capacity(dsn: str, client: Client, conn: Conn) -> None:
     client.enqueue_batch("c", range(40))
     seen: list[int] = []
@@ -240,7 +241,6 @@ def test_jobs_pending_at_the_start_are_found(dsn: str, client: Client) -> None:
     run(dsn, story)
 
 
-@pytest.mark.slow
 def test_a_stream_blocks_until_jobs_are_enqueued(dsn: str, client: Client, conn: Conn) -> None:
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
         consumer = consume()
@@ -364,7 +364,6 @@ ENDS = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("by_another", [False, True], ids=["own call", "another client"])
 @pytest.mark.parametrize("end", ENDS, ids=lambda end: end.__name__)
 def test_capacity_rises_however_a_job_ends(
@@ -399,7 +398,6 @@ TAKEN_BACK: dict[str, tuple[Any, ...]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("call", TAKEN_BACK)
 def test_jobs_that_the_client_takes_back_are_seen_at_once(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch, call: str
@@ -534,7 +532,6 @@ def test_capacity_falls_at_assignment_not_at_delivery(dsn: str, client: Client) 
     run(dsn, story)
 
 
-@pytest.mark.slow
 def test_leases_are_extended_while_the_stream_lives(dsn: str, client: Client, conn: Conn) -> None:
     job_id = client.enqueue_job("c")
 
@@ -644,7 +641,6 @@ def test_an_error_ends_the_stream(dsn: str, client: Client) -> None:
     run(dsn, story)
 
 
-@pytest.mark.slow
 def test_a_lost_connection_ends_the_stream_and_the_client_continues(
     dsn: str, client: Client, conn: Conn
 ) -> None:
@@ -702,7 +698,6 @@ def test_a_stream_that_is_cancelled_twice_is_not_kept(dsn: str, client: Client, 
     run(dsn, story)
 
 
-@pytest.mark.slow
 def test_a_stream_that_opens_while_the_client_closes_is_ended(
     dsn: str, client: Client, conn: Conn
 ) -> None:
@@ -757,7 +752,6 @@ class SlowAnswers:
                 await self.may_answer.wait()
 
 
-@pytest.mark.slow
 def test_a_job_reclaimed_before_its_failure_returns_stays_assigned(
     dsn: str, client: Client
 ) -> None:
@@ -783,7 +777,6 @@ def test_a_job_reclaimed_before_its_failure_returns_stays_assigned(
     asyncio.run(program())
 
 
-@pytest.mark.slow
 def test_a_client_with_a_connection_polls(dsn: str, client: Client, conn: Conn) -> None:
     async def program() -> None:
         async with await psycopg.AsyncConnection.connect(dsn, autocommit=True) as own:
@@ -808,7 +801,6 @@ def listeners(conn: Conn) -> int:
     return int(row[0]) if row else 0
 
 
-@pytest.mark.slow
 def test_many_streams_share_one_listening_connection(dsn: str, client: Client, conn: Conn) -> None:
     async def story(streaming: AsyncClient, consume: Callable[..., Consumer]) -> None:
         consumers = [consume(f"w{n}", tags=[f"tag {n}"]) for n in range(20)]

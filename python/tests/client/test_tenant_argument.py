@@ -7,6 +7,8 @@ import pytest
 from pgbaton import BadArguments, Client, Worker, task
 from pgbaton.testing import assert_enqueued
 
+pytestmark = pytest.mark.slow
+
 WAYS = {
     "enqueue_job": lambda client, **given: client.enqueue_job("mail", **given),
     "enqueue_jobs": lambda client, **given: client.enqueue_jobs("mail", [given]),
@@ -101,7 +103,6 @@ def test_a_task_computes_its_tenant():
         send.using(tenant=lambda shop: shop)
 
 
-@pytest.mark.slow
 def test_a_periodic_task_has_its_tenant(dsn):
     worker = Worker(dsn, create_queues=True)
     worker.add(task("mail", "digest", tenant="a", schedule="@yearly")(lambda: None))

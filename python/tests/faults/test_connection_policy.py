@@ -33,9 +33,6 @@ from pgbaton.cli._screen import Screen
 from pgbaton.http import Settings, _health, _pool, gateway
 from pgbaton.metrics import Collector
 
-pytestmark = pytest.mark.slow
-
-
 PATIENCE = 60
 NEVER = timedelta(days=1)
 

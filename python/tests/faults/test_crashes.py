@@ -22,9 +22,6 @@ from servers import installed_server
 from pgbaton import Client
 from pgbaton.embedded import Server
 
-pytestmark = pytest.mark.slow
-
-
 Connection = psycopg.Connection[Any]
 
 WORKER = """

@@ -26,9 +26,6 @@ from pgbaton import Client
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
 
-pytestmark = pytest.mark.slow
-
-
 MEGABYTE = 1 << 20
 
 

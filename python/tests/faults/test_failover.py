@@ -16,8 +16,6 @@ from standbys import PRIMARY, either, promote, standby_of
 from pgbaton import Client
 from pgbaton.embedded import Server
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def primary() -> Iterator[Server]:

@@ -14,9 +14,6 @@ from whole_contract import Connection, Execute, call_everything, each_call, ever
 
 from pgbaton import Client
 
-pytestmark = pytest.mark.slow
-
-
 # They look at no table.
 LOCK_FREE = {"result_header", "two_phase_backoff", "version"}
 # Volatile, since they look again in a new snapshot; they write nothing. The contract's call of

@@ -10,9 +10,6 @@ from servers import installed_server
 from sessions import Session
 from standbys import PRIMARY, catch_up, crash, promote, standby_of
 
-pytestmark = pytest.mark.slow
-
-
 CLAIM = "select id, lease_token from pgbaton.claim_job_batch('w', '{mail}', batch_size => 1)"
 LOST = 100
 

@@ -14,9 +14,6 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from pgbaton import Client, DuplicateJob, InvalidState, LeaseLost
 
-pytestmark = pytest.mark.slow
-
-
 Connection = psycopg.Connection[Any]
 
 

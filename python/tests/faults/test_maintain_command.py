@@ -21,9 +21,6 @@ from standbys import PRIMARY, either, promote, standby_of
 
 from pgbaton.embedded import Server
 
-pytestmark = pytest.mark.slow
-
-
 PROGRAM = Path(sys.executable).parent / "pgbaton"
 
 

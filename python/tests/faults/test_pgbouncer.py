@@ -29,9 +29,6 @@ from whole_contract import call_everything, each_call
 
 from pgbaton import Client, Worker
 
-pytestmark = pytest.mark.slow
-
-
 Connection = psycopg.Connection[Any]
 
 PROGRAM = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")

@@ -18,8 +18,6 @@ from pgbaton import Client, Worker
 from pgbaton._connection import policy, tcp
 from pgbaton._runtime.shared.database import Database
 
-pytestmark = pytest.mark.slow
-
 
 class FailingPooler(BlackHole):
     """Answers one request with an error, and closes its connection."""

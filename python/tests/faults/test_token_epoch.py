@@ -4,7 +4,6 @@ import os
 import signal
 
 import psycopg
-import pytest
 from crashing import is_lost, is_up
 from load import wait_until
 from servers import installed_server
@@ -13,8 +12,6 @@ from standbys import DURABLE, PRIMARY, catch_up, crash, promote, standby_of
 from pgbaton import Client
 from pgbaton.embedded import temporary_server
 from pgbaton.install import install
-
-pytestmark = pytest.mark.slow
 
 
 def next_token(server):

@@ -5,9 +5,6 @@ No timeout expires here: _time_left says how much is left.
 
 import pytest
 
-pytestmark = pytest.mark.slow
-
-
 CLOCK = (
     "create or replace function pgbaton._now() returns timestamptz language sql volatile"
     " as $$ select clock_timestamp() + interval '20 days' $$"

@@ -21,6 +21,8 @@ from pgbaton.http import Settings, SettingsError, read_tokens
 from pgbaton.http._roles import pool_of
 from pgbaton.http._server import listening
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def path(queue: str) -> str:
@@ -113,7 +115,6 @@ def test_a_path_names_its_queue(guarded: Served, client: Client, path: str, queu
     assert shop.get(f"{path}/dlq/{job.id}")["errorMessage"] == "no"
 
 
-@pytest.mark.slow
 def test_pages_of_other_origins_may_not_call(gateway: Served, path: str) -> None:
     body = {"value": 1}
     for origin in ("https://evil.example", "null", "http://localhost:1"):
@@ -161,7 +162,6 @@ def test_answers_carry_a_strict_policy(gateway: Served) -> None:
     assert headers["x-content-type-options"] == "nosniff"
 
 
-@pytest.mark.slow
 def test_a_role_that_the_gateway_may_not_become_is_found_at_the_start(
     server_dsn: str, gateway_dsn: str, tokens_file: Path
 ) -> None:
@@ -177,7 +177,6 @@ def test_a_role_that_the_gateway_may_not_become_is_found_at_the_start(
             admin.execute(f"drop role {role}".encode())
 
 
-@pytest.mark.slow
 def test_anonymous_access_is_limited_to_loopback() -> None:
     done = subprocess.run(
         [sys.executable, "-m", "pgbaton.cli", "serve", "--host", "0.0.0.0"],  # noqa: S104

@@ -1,4 +1,4 @@
-"""The routes that change one job, key, queue or schedule, without a browser."""
+"""The routes that change jobs, keys, queues or schedules, without a browser."""
 
 import pytest
 
@@ -8,6 +8,20 @@ def test_a_failed_job_is_skipped_and_its_key_continues(gateway, client, orders):
     gateway.post(f"/ui/queues/{orders}/jobs/{failed.id}/skip")
     [job] = client.claim_job_batch("w", [orders])
     assert (job.singleton_key, job.payload) == ("broken", {"step": 2})
+
+
+def test_a_job_that_fails_again_during_a_bulk_retry_is_retried_once(gateway, client, queue):
+    client.update_queue(queue, max_attempts=1)
+    client.enqueue_job(queue)
+    [job] = client.claim_job_batch("w", [queue])
+    client.fail_job(job.id, "no", job.lease_token, retryable=False)
+    step = {"action": "retry", "search": f"queue={queue}"}
+    first = gateway.post("/ui/act", step)
+    assert (first["done"], first["next_after"]) == (1, None)
+    [job] = client.claim_job_batch("w", [queue])
+    client.fail_job(job.id, "no", job.lease_token, retryable=False)
+    assert gateway.post("/ui/act", step | {"before": first["before"]})["done"] == 0
+    assert gateway.post("/ui/act", step | {"dry_run": True})["done"] == 1
 
 
 def test_a_dead_letter_is_deleted(gateway, client, orders):

@@ -187,6 +187,7 @@ def test_pages_of_other_origins_reach_no_route(world: World) -> None:
 # What changes nothing --------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_the_digest_sees_what_calls_change(world: World) -> None:
     shop = world.guarded.of("shop")
     before = world.contents()

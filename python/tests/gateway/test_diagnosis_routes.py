@@ -75,6 +75,7 @@ def test_invalid_parameters_are_refused(gateway, path, status):
     assert gateway.status("GET", f"/ui/{path}") == status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["job_types", "worker_stats"])
 def test_figures_need_the_monitor_role(guarded, path):
     assert "rows" in guarded.of("eye").get(f"/ui/{path}")

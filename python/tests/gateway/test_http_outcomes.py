@@ -15,6 +15,8 @@ from serving import Served, until
 
 from pgbaton import Client
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def path(queue: str) -> str:
@@ -128,7 +130,6 @@ def test_a_message_removed_during_the_wait(gateway: Served, gateway_dsn: str, pa
     assert gateway.status("GET", f"{path}/outcomes?id={asking.id}&wait=60") == 404
 
 
-@pytest.mark.slow
 def test_the_wait_times_out(gateway: Served, client: Client, path: str) -> None:
     message = enqueued(gateway, path)
     assert gateway.get(f"{path}/outcomes?id={message}&wait=1") == []
@@ -147,7 +148,6 @@ def several_at_once(gateway: Served, conn: psycopg.Connection[Any], path: str) -
         return blocked_on_job_data(conn)
 
 
-@pytest.mark.slow
 def test_a_lost_database_connection_ends_the_wait(
     gateway: Served, gateway_dsn: str, client: Client, path: str
 ) -> None:
@@ -189,7 +189,6 @@ def test_outcomes_are_limited_to_the_queue(gateway: Served, client: Client, path
     assert gateway.status("GET", f"{path}/outcomes?id=999999") == 404
 
 
-@pytest.mark.slow
 def test_needs_the_role_of_a_monitor(guarded: Served, path: str) -> None:
     till = guarded.of("till")
     message_id = till.post(f"{path}/enqueue", {"value": 1})["id"]

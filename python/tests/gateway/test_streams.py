@@ -77,6 +77,7 @@ def test_a_stalled_reader_is_disconnected(
             pass
 
 
+@pytest.mark.slow
 def test_messages_are_spread_over_all_streams(
     gateway: Served, client: Client, queue: str, path: str
 ) -> None:

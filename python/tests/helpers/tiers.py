@@ -1,7 +1,6 @@
-"""A pytest plugin: `--tier=integration` runs the tests marked `slow`, `--tier=fast` the others.
+"""A pytest plugin: `--tier=fast` runs the unmarked tests, `--tier=integration` those marked `slow`.
 
-It also gives that mark to the tests of slow_tests.txt, and `proof` to those of proof_tests.txt.
-The files of longest_files.txt run first.
+Neither runs a test marked `proof`. A test with neither mark takes the mark of its folder.
 """
 
 from __future__ import annotations
@@ -9,13 +8,21 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-import path_list
 import pytest
 
-PROOF_TESTS = "python/tests/proof_tests.txt"
-SLOW_FILE = re.compile(rb"^pytestmark = \[?pytest\.mark\.slow\b", re.MULTILINE)
-LISTED = pytest.StashKey[set[str]]()
-FOR_PROOF = pytest.StashKey[list[str]]()
+TESTS = "python/tests"
+FOLDER_MARKS = {
+    "faults": "slow",
+    "gateway/dashboard": "proof",
+    "history": "slow",
+    "matrices": "slow",
+    "plans": "slow",
+    "properties": "slow",
+    "security": "slow",
+    "upgrade": "slow",
+    "worker_matrix": "slow",
+}
+MARKED_FILE = re.compile(rb"^pytestmark = \[?\s*pytest\.mark\.(slow|proof)\b", re.MULTILINE)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -24,35 +31,37 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "slow: run by make test-integration, not by make test")
-    file = config.rootpath / "python/tests/slow_tests.txt"  # pytester's tree has none
-    config.stash[LISTED] = set(file.read_text("utf-8").splitlines() if file.exists() else ())
-    file = config.rootpath / PROOF_TESTS
-    config.stash[FOR_PROOF] = path_list.read(file) if file.exists() else []
+    config.addinivalue_line("markers", "proof: takes too long for make check; run by make proof")
 
 
-def pytest_itemcollected(item: pytest.Item) -> None:
-    test = item.nodeid.partition("[")[0]
-    if test in item.config.stash[LISTED]:
-        item.add_marker(pytest.mark.slow)
-    if path_list.has(item.config.stash[FOR_PROOF], test):
-        item.add_marker(pytest.mark.proof)
+def folder_mark(path: Path, config: pytest.Config) -> str | None:
+    for folder, mark in FOLDER_MARKS.items():
+        if path.is_relative_to(config.rootpath / TESTS / folder):
+            return mark
+    return None
 
 
 def tier_of(item: pytest.Item) -> str:
+    if item.get_closest_marker("proof"):
+        return "proof"
     return "integration" if item.get_closest_marker("slow") else "fast"
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    if tier_of(item) == "fast" and (mark := folder_mark(item.path, item.config)):
+        item.add_marker(mark)
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Unlike `-m "not slow"`, the fast tier does not import files that hold none of its tests."""
-    if config.getoption("tier") == "fast" and collection_path.match("test_*.py"):
-        return bool(SLOW_FILE.search(collection_path.read_bytes())) or None
+    if config.getoption("tier") != "fast" or not collection_path.match("test_*.py"):
+        return None
+    if folder_mark(collection_path, config) or MARKED_FILE.search(collection_path.read_bytes()):
+        return True
     return None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    rank = path_list.longest_first(config.rootpath)
-    items.sort(key=lambda item: rank(item.nodeid.partition("::")[0]))
     if tier := config.getoption("tier"):
-        others = {item for item in items if tier_of(item) != tier}
-        config.hook.pytest_deselected(items=[item for item in items if item in others])
-        items[:] = [item for item in items if item not in others]
+        config.hook.pytest_deselected(items=[item for item in items if tier_of(item) != tier])
+        items[:] = [item for item in items if tier_of(item) == tier]

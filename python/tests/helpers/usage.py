@@ -2,7 +2,6 @@
 
 It records what tests send: commands through CliRunner, Django's `call_command` or a subprocess,
 and requests through httpx. A request or an in-process command counts only if it succeeded.
-The JUnit report names what each test used, for .ci/assign_tiers.py.
 """
 
 from __future__ import annotations
@@ -10,7 +9,7 @@ from __future__ import annotations
 import os
 import re
 import subprocess
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
@@ -105,17 +104,6 @@ class Recorder:
     def _command(self, words: list[str]) -> None:
         if "--help" not in words:
             self.calls.add(" ".join(["pgbaton", *(w for w in words[:2] if w.isascii())]))
-
-    @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
-        earlier, self.calls = self.calls, set()
-        try:
-            return (yield)
-        finally:
-            if own := set(self.calls):
-                used = self.wanted.difference(unused(self.wanted, own))
-                item.user_properties += [("uses", name) for name in sorted(used)]
-            self.calls |= earlier
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: Any) -> None:

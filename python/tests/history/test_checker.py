@@ -12,9 +12,6 @@ import checker
 import pytest
 from checker import NARROWED_PROCESSES, Call, History, Job, broken_rules
 
-pytestmark = pytest.mark.slow
-
-
 LEASE = 60.0
 
 

@@ -11,7 +11,7 @@ from hypothesis import HealthCheck, Phase, settings
 from machine import run_machine
 from sampling import IS_PROOF, SEED
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.timeout(600)
 
 LATE_CLAIM = Fault(
     "a claim returns a late job",

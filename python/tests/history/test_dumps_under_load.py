@@ -14,9 +14,6 @@ from sessions import Clock
 from pgbaton.embedded import temporary_server
 from pgbaton.install import install
 
-pytestmark = pytest.mark.slow
-
-
 UNBLOCK = """
     select pgbaton.resume_queue(name) from pgbaton.queue;
     select pgbaton.resume_key(q.name, k.singleton_key)

@@ -7,8 +7,6 @@ from failovers import run_with_failover
 from free_run import report
 from sampling import SEED
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("spans", [500, pytest.param(5000, marks=pytest.mark.proof)])

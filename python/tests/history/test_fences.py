@@ -5,9 +5,6 @@ import pytest
 from catches import caught
 from fence_faults import FENCE_FAULTS
 
-pytestmark = pytest.mark.slow
-
-
 STORIES = sorted({f.net for f in FENCE_FAULTS if f.net.partition(" / ")[0] not in fences.SHAPES})
 # Only the statement timeout ends these.
 ENDLESS = ("_detach_or_retry",)

@@ -11,8 +11,6 @@ from free_run import report
 from machine import PATHS_OF_A_WORKER
 from sampling import SEED
 
-pytestmark = pytest.mark.slow
-
 # A short claim that got jobs, without and with a limit, and a short completion.
 SHORT_CALLS = ("announced in block", "announced in lull", "announced ok")
 

@@ -19,9 +19,6 @@ from hypothesis import HealthCheck, Phase, settings
 from machine import BusyWorkerMachine, Machine, run_machine
 from sessions import Session
 
-pytestmark = pytest.mark.slow
-
-
 SCENARIOS = sorted({f.net for f in FAULTS} - {"machine", "free_run"})
 MACHINES = {"machine": Machine, "machine of busy workers": BusyWorkerMachine}
 CALLS_TO_CATCH = 20_000
@@ -140,6 +137,7 @@ def mistyped(function: str, net: str) -> Fault:
     return Fault("a typing error", function, (change,), net, rule="fenced")
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize(
     ("function", "net"),
     [

@@ -28,8 +28,6 @@ from progress_plan import (
 from progress_run import play
 from sampling import SEED, seeded
 
-pytestmark = pytest.mark.slow
-
 DRAWS_IN_CI, DRAWS = 4, 200
 
 FLOOD = Source("flood", "work", FLOODED)

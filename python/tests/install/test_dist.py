@@ -39,6 +39,7 @@ def test_versions_of_pgxn(dist: ModuleType, version: str, as_pgxn: str) -> None:
     assert found["provides"]["pgbaton"]["file"] == f"pgbaton--{version}.sql"
 
 
+@pytest.mark.proof
 def test_the_archive_for_pgxn(
     dist: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -64,6 +65,7 @@ def test_an_unfinished_release_is_refused(dist: ModuleType) -> None:
     assert "is not frozen" in found
 
 
+@pytest.mark.proof
 def test_a_release_that_was_frozen_before_a_change_is_noticed(
     dist: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

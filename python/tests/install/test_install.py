@@ -47,6 +47,7 @@ def restamp(dsn: str, version: str) -> None:
         conn.execute(OTHER_BUILD.format(version).encode())
 
 
+@pytest.mark.slow
 def test_installing_twice_changes_nothing(empty_dsn: str) -> None:
     assert installer.install(empty_dsn) == "installed"
     assert installer.install(empty_dsn) == "unchanged"

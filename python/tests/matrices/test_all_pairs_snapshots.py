@@ -3,8 +3,6 @@
 import pytest
 from test_old_snapshots import PARTS, Matrix, run_all_pairs
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.proof
 @pytest.mark.timeout(1800)

@@ -10,9 +10,6 @@ from collections.abc import Callable
 import pytest
 from sessions import Session
 
-pytestmark = pytest.mark.slow
-
-
 Sound = Callable[[], None]
 
 

@@ -10,7 +10,7 @@ from sampling import IS_PROOF, seeded
 from sessions import Session
 from writing_calls import DRAIN, SCENE, calls
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
+pytestmark = pytest.mark.timeout(1200)
 
 KEYS = ("idle", "run", "next", "dead", "later", "paused", "stop", "held")
 LATE = [{"payload": "late", "singleton_key": key, "expires_at": "2000-01-01"} for key in KEYS]

@@ -6,9 +6,6 @@ import psycopg
 import pytest
 from writing_calls import RECIPES, SCENE
 
-pytestmark = pytest.mark.slow
-
-
 # These act on every key of the queue.
 WHOLE_QUEUE = {"drop_queue", "set_fifo_mode", "set_queue_limits", "set_tenant_limits"}
 # Their hash is that of the scene's keys "idle" and "run".

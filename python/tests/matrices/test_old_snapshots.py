@@ -21,9 +21,6 @@ from sampling import sampled, seeded
 from sessions import Session
 from writing_calls import DRAIN, LEFT_OUT, RECIPES, SCENE, calls, writing_functions
 
-pytestmark = pytest.mark.slow
-
-
 Cell = tuple[Any, ...]  # f, g, mode, policy and perhaps what A calls after g
 
 # After these a key's jobs need not run in the order of their payloads, or have payloads of others.

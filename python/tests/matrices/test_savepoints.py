@@ -10,9 +10,6 @@ from sampling import sampled, seeded
 from test_old_snapshots import Matrix
 from writing_calls import calls
 
-pytestmark = pytest.mark.slow
-
-
 Call = tuple[str, str]
 
 LEVELS = ["read committed", "repeatable read", "serializable"]

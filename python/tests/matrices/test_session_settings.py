@@ -17,9 +17,6 @@ from sessions import Session
 from test_old_snapshots import Matrix
 from writing_calls import calls
 
-pytestmark = pytest.mark.slow
-
-
 Open = Callable[[], Session]
 Call = tuple[str, str]
 

@@ -16,9 +16,6 @@ from sessions import Session
 from test_old_snapshots import Matrix
 from writing_calls import calls
 
-pytestmark = pytest.mark.slow
-
-
 SLEEP = "select wait from pgbaton.wait_for_jobs('sleeper', null)"
 ENDS = ["commit prepared 'cell'", "rollback prepared 'cell'"]
 

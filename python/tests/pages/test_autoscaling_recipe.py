@@ -3,9 +3,12 @@
 from pathlib import Path
 from uuid import uuid4
 
+import pytest
 from psql_pages import steps
 
 from pgbaton import Client
+
+pytestmark = pytest.mark.slow
 
 PAGE = Path(__file__).parents[3] / "docs" / "recipes.md"
 QUEUE = "order-events"

@@ -10,6 +10,8 @@ import pytest
 
 from pgbaton import ClaimedJob, Client, JobState, _assemble
 
+pytestmark = pytest.mark.slow
+
 DOCS = _assemble.source_root() / "docs"
 
 

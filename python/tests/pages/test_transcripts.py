@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 from psql_pages import assert_prints_what_it_shows, comparable, steps
 
+pytestmark = pytest.mark.slow
+
 TRANSCRIPTS = Path(__file__).with_name("transcripts")
 
 

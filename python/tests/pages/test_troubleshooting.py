@@ -22,6 +22,8 @@ from typer.testing import CliRunner
 
 from pgbaton import Client, _assemble
 
+pytestmark = pytest.mark.slow
+
 ENQUEUE = "select pgbaton.enqueue_job('orders', singleton_key => 'order 30')"
 PAGE = _assemble.source_root() / "docs" / "troubleshooting.md"
 TRANSCRIPT = Path(__file__).with_name("transcripts") / "incident.md"
@@ -118,7 +120,6 @@ def test_the_page_shows_what_psql_prints(troubled_dsn: str, page: Path) -> None:
     assert_prints_what_it_shows(page, troubled_dsn, without_numbers)
 
 
-@pytest.mark.slow
 def test_the_commands_cure_their_incidents(dsn: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PGBATON_DSN", dsn)
     monkeypatch.setattr("pgbaton.cli._io._is_asked", lambda: True)

@@ -14,9 +14,6 @@ import pytest
 from cost import measure
 from sessions import Session
 
-pytestmark = pytest.mark.slow
-
-
 BATCH = 200
 FLAT = (
     "buffers",

@@ -24,9 +24,6 @@ from public_api import FUNCTIONS, VIEWS
 from recipes import calls
 from world import Sizes
 
-pytestmark = pytest.mark.slow
-
-
 FORCED = 0  # with plan_cache_mode = force_generic_plan
 FEW_EXECUTIONS = [FORCED, 1]
 # The sixth of a prepared statement is the first that may use a generic plan.

@@ -14,9 +14,6 @@ from pathlib import Path
 import psycopg
 import pytest
 
-pytestmark = pytest.mark.slow
-
-
 FUNCTIONS = Path(__file__).parents[3] / "functions"
 SETTLED = 600  # cycles before the beginning: indexes have their second level
 WINDOW = 128  # cycles that are counted, at the beginning and at the end

@@ -26,7 +26,7 @@ from sessions import seed_random
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(7200 if IS_PROOF else 600)]
+pytestmark = pytest.mark.timeout(7200 if IS_PROOF else 600)
 
 FEW, MANY = 10, 100
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "scale-reference.md"
@@ -215,6 +215,7 @@ def test_runnable_jobs_reads_only_the_tenants_that_it_needs(grown: Grown) -> Non
         assert rows_read(conn, call) <= before + FEW
 
 
+@pytest.mark.proof
 def test_instructions_grow_at_most_in_proportion(grown: Grown) -> None:
     """Quadratic work is a small part of the total at these sizes, but not of its C functions."""
     require("valgrind")

@@ -6,9 +6,6 @@ import pytest
 from pgbaton.embedded import find_bindirs, temporary_server
 from pgbaton.install import install
 
-pytestmark = pytest.mark.slow
-
-
 JOBS = 6_000
 COMPLETE = "select count(*) from pgbaton.complete_jobs(%s, %s)"
 INDEXES = """

@@ -3,9 +3,6 @@
 import pytest
 from test_bounds import Counter
 
-pytestmark = pytest.mark.slow
-
-
 FIND = """select pgbaton.find_jobs('{"queue": "q", "singleton_key": "wanted"%s}', 50, null, %s)"""
 LOOKUPS = [
     "select pgbaton.get_key('q', 'wanted')",

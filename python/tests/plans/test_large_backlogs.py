@@ -15,9 +15,6 @@ from cost import Cost, measure
 from invariants import assert_sound
 from sessions import Session
 
-pytestmark = pytest.mark.slow
-
-
 EXECUTIONS = 7  # of each prepared statement: the sixth is the first that may use a generic plan
 SIZES = [
     0,

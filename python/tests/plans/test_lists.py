@@ -12,9 +12,6 @@ import psycopg
 import pytest
 from test_bounds import Cost, Counter
 
-pytestmark = pytest.mark.slow
-
-
 CLAIMED = {
     "complete_and_claim": "select pgbaton.complete_and_claim(%(ids)s, %(token)s, 'w', '{empty}')",
     "complete_jobs": "select pgbaton.complete_jobs(%(ids)s, lease_token => %(token)s)",

@@ -3,14 +3,10 @@
 import json
 import re
 
-import pytest
 import world
 from public_api import ENTRIES
 from recipes import calls
 from test_bounds import Counter, Databases, completed, given, limits, measured, too_much
-
-pytestmark = pytest.mark.slow
-
 
 BACKLOG = 1_600
 """Rows in each state: more than a call that is about ten rows may read."""

@@ -14,9 +14,6 @@ import pytest
 import world
 from test_bounds import Cost, Counter
 
-pytestmark = pytest.mark.slow
-
-
 HISTORY, DEAD, NEW = 60_000, 3_000, 20
 
 CALLS = {

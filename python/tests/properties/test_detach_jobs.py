@@ -11,9 +11,6 @@ from hypothesis import example, given, note, settings
 from hypothesis import strategies as st
 from psycopg.rows import dict_row
 
-pytestmark = pytest.mark.slow
-
-
 TOKENS = [101, 102]
 LIVE = ["waiting", "pending", "active", "retry", "unknown_retry", "cancelling", "failed"]
 LEASED = ["active", "cancelling"]

@@ -16,8 +16,6 @@ from machine import (
 )
 from sampling import IS_PROOF
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.timeout(1200)  # a failure is made as short as possible first, for five minutes at most
 def test_random_calls_agree_with_the_model(shared: psycopg.Connection[Any]) -> None:

@@ -11,9 +11,6 @@ from hypothesis import event, given, note, settings
 from hypothesis import strategies as st
 from invariants import RULES
 
-pytestmark = pytest.mark.slow
-
-
 LIMITED = ["short", "stately", "exclusive"]  # of a key one job may be queued
 POLICIES = ["standard", "fifo", "singleton", *LIMITED]
 REFUSED = "PB006"

@@ -11,9 +11,6 @@ from invariants import assert_sound, empty
 from sampling import IS_PROOF, seeded
 from sessions import Clock
 
-pytestmark = pytest.mark.slow
-
-
 POLICIES = [*["standard", "fifo"] * 3, "short", "singleton", "stately", "exclusive"]
 CALL = re.compile(r"pgbaton\.(retry_job|skip_job|stop_waiting|resume_queue|resume_key)\(([^)]*)\)")
 CHECK_OF = {

@@ -15,9 +15,6 @@ from psycopg import sql
 
 from pgbaton.install import install
 
-pytestmark = pytest.mark.slow
-
-
 GIVEN = """
     select 'relation', c.relname::text, g.grantee::regrole::text, g.privilege_type
     from pg_class as c cross join lateral aclexplode(c.relacl) as g

@@ -16,8 +16,6 @@ from pgbaton.cli import app
 from pgbaton.embedded import Server, temporary_server
 from pgbaton.install import install, upgrade
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def server() -> Iterator[Server]:

@@ -76,7 +76,6 @@ def log_in(open_session: Open) -> Callable[..., Session]:
 Log = Callable[..., Session]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("action", CALLS)
 def test_set_role_keeps_the_logins_restriction(roles: Roles, log_in: Log, action: str) -> None:
     """Neither to a role of pgbaton nor to another one, from a role of its own or a group's."""

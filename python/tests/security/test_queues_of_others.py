@@ -13,9 +13,6 @@ from internals import job_rows
 from psycopg import sql
 from sessions import Session
 
-pytestmark = pytest.mark.slow
-
-
 Open = Callable[[], Session]
 
 # Every call that a worker or an operator makes about a job that it knows the id or the token of.

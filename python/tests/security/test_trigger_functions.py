@@ -8,8 +8,6 @@ from psycopg import sql
 
 from pgbaton.install import install
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("grantee", ["public", "pgbaton_producer"])
 def test_trigger_functions_are_granted_to_nobody(empty_dsn: str, grantee: str) -> None:

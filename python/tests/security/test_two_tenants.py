@@ -369,7 +369,6 @@ def as_operator(own: Tenant) -> sql.Composable:
     return as_login(own) + sql.SQL("; set local role pgbaton_operator")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("attacker", "victim", "become", "number"),
     [

@@ -16,6 +16,8 @@ from drivers import run_program, standalone_cluster
 
 from pgbaton._packaging.spark_zip import write_zip
 
+pytestmark = pytest.mark.proof
+
 Conn = psycopg.Connection[Any]
 
 

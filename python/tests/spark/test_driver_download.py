@@ -4,9 +4,13 @@ import shutil
 from pathlib import Path
 from unittest.mock import Mock
 
+import pytest
+
 from pgbaton._packaging import debian
 from pgbaton.demo import ensure_jdbc_driver, java_for_spark
 from pgbaton.spark import _jdbc, jar_path
+
+pytestmark = pytest.mark.proof
 
 IVY = """<ivysettings><settings defaultResolver="local"/><resolvers><filesystem name="local">
 <artifact pattern="{}/[organisation]-[module]-[revision].jar"/>

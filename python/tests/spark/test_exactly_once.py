@@ -156,6 +156,7 @@ def test_executor_killed_between_its_commit_and_the_reply(
 
 
 # A task fails -----------------------------------------------------------------------------------
+@pytest.mark.proof
 @pytest.mark.parametrize("method", METHODS)
 def test_task_that_fails_after_its_commit(
     spark: SparkSession, dsn: str, conn: Conn, queues: None, method: str

@@ -16,6 +16,7 @@ from pgbaton.demo._flights import pipeline
 EXAMPLES = Path(__file__).parents[3] / "examples"
 
 
+@pytest.mark.proof
 def test_flights_pipeline_from_the_csv_to_the_report(
     spark: SparkSession, dsn: str, tmp_path: Path
 ) -> None:

@@ -12,6 +12,8 @@ import pytest
 from pgbaton import Client, _assemble
 from pgbaton.testing import advance_clock
 
+pytestmark = pytest.mark.proof
+
 PAGE = (_assemble.source_root() / "docs" / "spark-models.md").read_text("utf-8")
 REFUSALS = {
     "huge": (429, "Request too large for gpt-4o-mini on tokens per min"),

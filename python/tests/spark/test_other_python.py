@@ -53,6 +53,7 @@ def test_a_missing_module_of_the_user_says_how_to_ship_it() -> None:
     assert "addArtifact" in note
 
 
+@pytest.mark.proof
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("call", [pytest.param("enqueue", marks=pytest.mark.proof), "register"])
 def test_workers_that_lack_the_packages(dsn: str, queues: None, tmp_path: Path, call: str) -> None:

@@ -5,11 +5,14 @@ import re
 import sys
 from pathlib import Path
 
+import pytest
 from drivers import run_program
 from wheel_site import use_wheel
 
 from pgbaton import _assemble
 from pgbaton.demo._java import java_for_spark
+
+pytestmark = pytest.mark.proof
 
 PAGE = (_assemble.source_root() / "docs" / "spark-quickstart.md").read_text("utf-8")
 

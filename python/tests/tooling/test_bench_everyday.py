@@ -16,7 +16,7 @@ from bench.everyday.results import Figures
 from bench.real_workers.meter import WrongResult
 from pgbaton._assemble import source_root
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.proof
 
 CELL = Cell(Load(rate=40, seconds=2), "pgbaton", "keys")
 SHORT = ["--runs", "1", "--seconds", "1", "--workers", "2"]
@@ -89,7 +89,6 @@ def test_a_sweep_is_saved_and_shown_again(tmp_path, capsys):
     assert again.read_text() == drawn.read_text()
 
 
-@pytest.mark.proof
 def test_the_other_checkout_runs_its_own_package(tmp_path, capsys):
     root = source_root()
     for folder in ("functions", "migrations", "sql"):

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from pgbaton import _assemble
 
 ROOT = _assemble.source_root()
@@ -50,6 +52,7 @@ def test_writers_of_live_jobs_name_every_column_or_give_a_reason() -> None:
     assert left_out() == wanted
 
 
+@pytest.mark.slow
 def test_copies_of_a_span_name_every_column() -> None:
     fields = columns_of_span() - {"position"} | {"lane_position"}
     partial = {

@@ -3,8 +3,6 @@
 import re
 from pathlib import Path
 
-import path_list
-
 ROOT = Path(__file__).resolve().parents[3]
 ALLOWED = Path(__file__).with_name("internal_tables.txt")
 SCHEMA = "".join(file.read_text("utf-8") for file in ROOT.glob("sql/schema/*.sql"))
@@ -22,8 +20,13 @@ def tables_by_file():
     return {file: sorted(set(tables)) for file, tables in sorted(found.items()) if tables}
 
 
+def is_allowed(file):
+    entries = [line for line in ALLOWED.read_text("utf-8").splitlines() if re.match(r"\w", line)]
+    return any(map(Path(file).is_relative_to, entries))
+
+
 def test_other_tests_use_public_calls_or_the_helpers():
-    found, allowed = tables_by_file(), path_list.read(ALLOWED)
+    found = tables_by_file()
     assert "span" in found["python/tests/helpers/internals.py"]
-    others = [f"{file}: {found[file]}" for file in found if not path_list.matches(allowed, file)]
+    others = [f"{file}: {found[file]}" for file in found if not is_allowed(file)]
     assert not others, "\n".join([f"See the head of {ALLOWED.name}:", *others])

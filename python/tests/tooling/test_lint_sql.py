@@ -10,7 +10,8 @@ import pytest
 
 from pgbaton import _assemble
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.proof
+
 
 script = SimpleNamespace(**runpy.run_path(str(_assemble.source_root() / ".ci/lint_sql.py")))
 GOOD, BAD = "select 1;\n", "select   1;\n"

@@ -106,6 +106,7 @@ def test_a_good_file_passes(run: Runner) -> None:
     assert "ok 1 - fine" in tap.read_text()
 
 
+@pytest.mark.proof
 def test_a_file_draws_the_same_random_numbers_in_each_run(run: Runner) -> None:
     text = "select plan(1); select pass(random()::text);"
     first, second = (run(draw=text).suite("draw.pg")[0].get("name") for _ in range(2))
@@ -188,6 +189,7 @@ def test_the_pattern_chooses_files(run: Runner) -> None:
     assert "ok 1 - fine" in done.output
 
 
+@pytest.mark.proof
 def test_an_empty_run_is_not_a_success(run: Runner) -> None:
     assert run("-k", "nosuchfile", good=GOOD).code == 2
 
@@ -197,6 +199,7 @@ def test_a_run_of_only_skips_is_not_a_success(run: Runner) -> None:
     assert run(skip="select plan(1); select skip('because', 1);").code == 2
 
 
+@pytest.mark.proof
 def test_no_skips_makes_a_skip_a_failure(run: Runner) -> None:
     assert run("--no-skips", good=GOOD, skip="select plan(1); select skip('no', 1);").code == 1
 
@@ -222,8 +225,10 @@ def test_the_tiers_divide_the_files_of_every_server(monkeypatch: pytest.MonkeyPa
         assert sorted(fast + rest) == files
         assert (RUNNER.parent / "conventions.pg" in fast) == is_newest
         assert RUNNER.parent / "lint.pg" in rest
+        assert RUNNER.parent / "plans/hot_calls.pg" in rest
 
 
+@pytest.mark.proof
 def test_a_public_function_that_no_file_calls_is_named(run: Runner) -> None:
     calls = "begin; select plan(1); select isnt(pgbaton.version(), null); rollback;"
     done = run("--tier=fast", "--check-usage", calls=calls)

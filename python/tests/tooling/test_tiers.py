@@ -1,13 +1,10 @@
-"""Every test is in exactly one tier, and the fast tier notices an unused command or route."""
+"""Marks and folders decide the tiers, and the fast tier notices an unused command or route."""
 
-import re
-
-import path_list
 import pytest
+import tiers
 import usage
 
 import pgbaton.cli  # noqa: F401 - pytester would unload it after an inner run
-from pgbaton import _assemble
 
 
 @pytest.fixture(autouse=True)
@@ -15,7 +12,12 @@ def no_other_plugins(monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
 
 
-def test_the_tiers_divide_the_tests(pytester):
+def collected(pytester, *options):
+    _, recorded = pytester.inline_genitems("-p", "tiers", *options)
+    return {item.name for item in recorded.getcall("pytest_collection_finish").session.items}
+
+
+def test_marks_divide_the_tests(pytester):
     pytester.makepyfile(
         test_whole="import pytest\npytestmark = pytest.mark.slow\ndef test_in_file(): ...",
         test_mixed="""
@@ -24,42 +26,44 @@ def test_the_tiers_divide_the_tests(pytester):
         def test_slow(): ...
         def test_plain(): ...
         @pytest.mark.parametrize("n", [1, pytest.param(2, marks=pytest.mark.slow)])
-        def test_marked(n): ...
-        @pytest.mark.parametrize("n", [1, 2])
-        def test_listed(n): ...
+        def test_case(n): ...
+        @pytest.mark.slow
+        @pytest.mark.proof
+        def test_both(): ...
         """,
     )
-    pytester.makefile(".txt", **{"python/tests/slow_tests": "test_mixed.py::test_listed"})
-
-    def names(*options):
-        _, recorded = pytester.inline_genitems("-p", "tiers", *options)
-        return sorted(i.name for i in recorded.getcall("pytest_collection_finish").session.items)
-
-    fast = names("--tier=fast")
-    assert fast == ["test_marked[1]", "test_plain"]
-    assert sorted(fast + names("--tier=integration")) == names()
+    slow = {"test_in_file", "test_slow", "test_case[2]"}
+    assert collected(pytester, "--tier=fast") == {"test_case[1]", "test_plain"}
+    assert collected(pytester, "--tier=integration") == slow
+    assert collected(pytester, "-m", "proof") == {"test_both"}
 
 
-def test_an_entry_needs_a_reason(tmp_path):
-    file = tmp_path / "list.txt"
-    file.write_text("# Why.\na.py\nb/\n")
-    assert path_list.read(file) == ["a.py", "b/"]
-    file.write_text("# Why.\na.py\n\nb/\n")
-    with pytest.raises(ValueError, match="no reason for b/"):
-        path_list.read(file)
+def test_an_unmarked_test_takes_the_mark_of_its_folder(pytester):
+    pytester.makepyfile(
+        **{
+            "python/tests/faults/test_in_slow_folder": """
+            import pytest
+            def test_crash(): ...
+            @pytest.mark.proof
+            def test_many_crashes(): ...
+            """,
+            "python/tests/gateway/dashboard/test_in_proof_folder": """
+            import pytest
+            def test_detail(): ...
+            @pytest.mark.slow
+            def test_sign_in(): ...
+            """,
+            "python/tests/gateway/test_in_plain_folder": "def test_route(): ...",
+        }
+    )
+    assert collected(pytester, "--tier=fast") == {"test_route"}
+    assert collected(pytester, "--tier=integration") == {"test_crash", "test_sign_in"}
+    assert collected(pytester, "-m", "proof") == {"test_many_crashes", "test_detail"}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["longest_files.txt", "proof_tests.txt"])
-def test_each_entry_names_a_test(name):
-    """A renamed test would otherwise leave CI's sample without a word."""
-    root = _assemble.source_root()
-    tests = [file.relative_to(root).as_posix() for file in root.glob("pgtap/**/*.pg")] + [
-        f"{file.relative_to(root).as_posix()}::{test}"
-        for file in root.glob("python/tests/**/test_*.py")
-        for test in re.findall(r"(?m)^(?:async )?def (test_\w+)", file.read_text("utf-8"))
-    ]
-    assert path_list.unused(path_list.read(root / "python/tests" / name), tests) == []
+@pytest.mark.parametrize("folder", tiers.FOLDER_MARKS)
+def test_a_marked_folder_exists(folder, pytestconfig):
+    assert (pytestconfig.rootpath / tiers.TESTS / folder).is_dir()
 
 
 def test_a_call_counts_only_for_its_own_command_or_route():

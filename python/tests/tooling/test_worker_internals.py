@@ -3,6 +3,8 @@
 import ast
 from pathlib import Path
 
+import pytest
+
 import pgbaton
 from pgbaton import Worker
 
@@ -28,6 +30,7 @@ def private_uses(source):
     ]
 
 
+@pytest.mark.slow
 def test_no_other_module_uses_a_private_field():
     users = {
         file.relative_to(PACKAGE).as_posix()

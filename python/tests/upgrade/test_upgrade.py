@@ -104,6 +104,7 @@ def test_an_upgraded_database_is_like_a_fresh_one(route: Upgrade) -> None:
         assert rows.fetchall() == [("completed", JOBS)]
 
 
+@pytest.mark.proof
 @pytest.mark.parametrize("what", PLANTED)
 def test_the_digest_detects_each_difference(
     what: str, extension_server: ExtensionServer, planted: str

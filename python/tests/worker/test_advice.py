@@ -103,6 +103,7 @@ def test_a_worker_gives_the_advice(dsn, client, caplog, monkeypatch):
     assert len(events(caplog, "at capacity")) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["thread", "async", "list"])
 def test_the_time_of_each_kind_of_handler_counts(dsn, client, monkeypatch, kind):
     async def wait(job):

@@ -10,6 +10,8 @@ from workers import wait_until
 from pgbaton import Counts, Fail, Snooze, Worker
 from pgbaton.testing import run_jobs
 
+pytestmark = pytest.mark.slow
+
 
 def as_kind(kind, function):
     async def awaited(argument):
@@ -42,7 +44,6 @@ def test_each_job_of_a_batch_has_its_own_outcome(dsn, client, kind):
     assert client.get_job(ids[0]).result == "sent"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("action", "says"),
     [
@@ -67,7 +68,6 @@ def test_a_broken_call_fails_the_whole_batch(dsn, client, action, says):
     assert all(says in client.get_job(job_id).error_message for job_id in ids)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("raises", [False, True])
 def test_a_cancelled_job_costs_the_rest_of_its_batch_nothing(dsn, client, raises):
     worker = Worker(dsn)
@@ -91,7 +91,6 @@ def test_a_batch_has_one_job_of_each_key(dsn, client):
     assert calls == [{0, 1}, {2, 3}, {4, 5}]
 
 
-@pytest.mark.slow
 def test_a_key_batch_runs_in_order_across_kinds_of_handlers(dsn, client):
     worker, seen = Worker(dsn, key_batch_size=10), []
     for kind in ("async", "thread"):
@@ -112,7 +111,6 @@ def test_a_key_batch_runs_in_order_across_kinds_of_handlers(dsn, client):
     assert seen[0].lease_token == seen[1].lease_token
 
 
-@pytest.mark.slow
 def test_completing_a_later_job_of_a_key_batch_in_its_handler_costs_no_attempt(dsn, client):
     worker = Worker(dsn, key_batch_size=10)
 
@@ -136,7 +134,6 @@ def test_a_key_batch_gives_its_slot_to_other_keys(dsn, client, monkeypatch):
     assert seen == [("a", 1), ("b", 1)] * 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("event", ["stop", "pause", "cancel", "timeout"])
 def test_a_key_batch_ends_early(dsn, client, event):
     worker, seen = Worker(dsn, key_batch_size=10), []

@@ -14,6 +14,8 @@ from workers import running, wait_for_state, wait_until
 import pgbaton
 from pgbaton import Client, JobInfo, RunningJob, Worker
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def worker(dsn: str, client: Client) -> Worker:
@@ -52,7 +54,6 @@ def test_an_async_handler_is_cancelled(client: Client, worker: Worker) -> None:
     assert seen == ["cleaned up"]
 
 
-@pytest.mark.slow
 def test_a_sync_handler_sees_that_it_should_stop(client: Client, worker: Worker) -> None:
     @worker.handler("orders")
     def handle(job: RunningJob) -> None:
@@ -73,7 +74,6 @@ def test_a_sync_handler_stops_by_an_exception(client: Client, worker: Worker) ->
     assert (job.state, job.error_message) == ("stopped", None)
 
 
-@pytest.mark.slow
 def test_a_process_handler_is_killed(client: Client, worker: Worker) -> None:
     worker.handler("orders", process=True)(process_handlers.work)
     # It says so itself when it hangs.
@@ -81,7 +81,6 @@ def test_a_process_handler_is_killed(client: Client, worker: Worker) -> None:
     assert (job.state, job.progress, job.current_stage) == ("stopped", 50, "hanging")
 
 
-@pytest.mark.slow
 def test_a_handler_that_ignores_cancellation_completes(client: Client, worker: Worker) -> None:
     @worker.handler("orders")
     def handle(job: RunningJob) -> str:
@@ -93,7 +92,6 @@ def test_a_handler_that_ignores_cancellation_completes(client: Client, worker: W
     assert (job.state, job.result) == ("completed", "all of it")
 
 
-@pytest.mark.slow
 def test_a_handler_that_fails_while_it_is_cancelled_is_stopped_with_its_error(
     client: Client, worker: Worker
 ) -> None:
@@ -110,7 +108,6 @@ def test_a_handler_that_fails_while_it_is_cancelled_is_stopped_with_its_error(
     assert "the cleanup failed" in (job.error_message or "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("error", [ValueError("no"), pgbaton.Snooze("1 hour")])
 def test_a_job_cancelled_without_the_workers_knowledge_is_stopped(
     client: Client, worker: Worker, error: Exception

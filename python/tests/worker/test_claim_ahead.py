@@ -19,6 +19,8 @@ from pgbaton._runtime.jobs.run import FIELDS, Handler, Run, RunningJob
 from pgbaton._runtime.jobs.slots import Slot
 from pgbaton.models import ReportedJob
 
+pytestmark = pytest.mark.slow
+
 
 def states(conn) -> Counter:
     return Counter(conn.execute("select state::text, attempt from pgbaton.jobs").fetchall())
@@ -65,7 +67,6 @@ class Gate:
         return [slot.runs[0].job.id for slot in wait_until(slots.waiting.copy)]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("eager")
 def test_jobs_go_back_when_handlers_turn_slow(dsn: str, client: Client, conn) -> None:
     gate = Gate(worker := Worker(dsn, maintenance=False), client)
@@ -77,7 +78,6 @@ def test_jobs_go_back_when_handlers_turn_slow(dsn: str, client: Client, conn) ->
     assert sorted(gate.started) == gate.ids
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("patient")
 def test_a_stop_releases_held_jobs_before_handlers_end(dsn: str, client: Client, conn) -> None:
     gate = Gate(worker := Worker(dsn, maintenance=False), client)
@@ -102,7 +102,6 @@ def test_held_jobs_have_the_full_lease(dsn: str, client: Client, conn) -> None:
         gate.open.set()
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("patient")
 def test_claim_ahead_0_claims_only_for_free_slots(dsn: str, client: Client, conn) -> None:
     gate = Gate(worker := Worker(dsn, maintenance=False, claim_ahead=0), client)
@@ -112,7 +111,6 @@ def test_claim_ahead_0_claims_only_for_free_slots(dsn: str, client: Client, conn
         gate.open.set()
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("patient")
 def test_an_urgent_job_passes_those_that_wait(dsn: str, client: Client) -> None:
     worker, started = Worker(dsn, capacity=1, maintenance=False, claim_ahead=40), []
@@ -152,7 +150,6 @@ def test_a_stale_claim_that_is_admitted_late_does_not_displace_the_valid_one(cli
         assert slot.runs[0].is_lost is is_lost
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("patient")
 def test_a_cancelled_held_job_does_not_start(dsn: str, client: Client) -> None:
     gate = Gate(worker := Worker(dsn, maintenance=False), client)
@@ -166,7 +163,6 @@ def test_a_cancelled_held_job_does_not_start(dsn: str, client: Client) -> None:
     assert job_id not in gate.started
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("eager")
 def test_a_job_that_waited_has_its_timeout(dsn: str, client: Client) -> None:
     gate = Gate(worker := Worker(dsn, maintenance=False), client, timeout=timedelta(seconds=1))
@@ -175,7 +171,6 @@ def test_a_job_that_waited_has_its_timeout(dsn: str, client: Client) -> None:
         gate.open.set()
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("eager")
 @pytest.mark.parametrize("capacity", [1, 10])
 def test_capacity_and_order_hold_with_mixed_handlers(dsn, client, conn, capacity: int) -> None:
@@ -211,7 +206,6 @@ def test_capacity_and_order_hold_with_mixed_handlers(dsn, client, conn, capacity
     assert_sound(conn)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("eager")
 def test_max_jobs_is_exact_though_jobs_go_back(dsn: str, client: Client, conn) -> None:
     worker = Worker(dsn, maintenance=False, max_jobs=777)
@@ -221,7 +215,6 @@ def test_max_jobs_is_exact_though_jobs_go_back(dsn: str, client: Client, conn) -
     assert states(conn) == {("completed", 1): 777, ("pending", 0): 2223}
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("patient")
 def test_a_handler_that_stops_the_worker_is_the_last(dsn: str, client: Client) -> None:
     worker = Worker(dsn, capacity=1, maintenance=False)

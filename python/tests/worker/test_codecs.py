@@ -29,6 +29,8 @@ from pgbaton import (
 )
 from pgbaton.testing import run_jobs
 
+pytestmark = pytest.mark.slow
+
 ENCODE = Codec().encode
 
 
@@ -161,7 +163,6 @@ def test_codecs_must_be_callable(dsn: str) -> None:
         Worker(dsn, decode=7)  # type: ignore[arg-type]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["async", "thread", "process"])
 def test_a_worker_decodes_and_encodes(client: Client, dsn: str, kind: str) -> None:
     worker = Worker(dsn, encode=wrap, decode=unwrap, shutdown_timeout=timedelta(0))
@@ -199,7 +200,6 @@ def test_a_worker_decodes_and_encodes(client: Client, dsn: str, kind: str) -> No
     assert (failure.job.payload, failure.is_final) == ([2], True)
 
 
-@pytest.mark.slow
 def test_a_result_that_cannot_be_encoded_fails_its_attempt(client: Client, dsn: str) -> None:
     worker = Worker(dsn, encode=wrap, shutdown_timeout=timedelta(0))
     worker.handler("mail")(lambda job: Opaque() if job.payload else None)
@@ -214,7 +214,6 @@ def test_a_result_that_cannot_be_encoded_fails_its_attempt(client: Client, dsn: 
     )
 
 
-@pytest.mark.slow
 def test_a_decoder_says_what_its_failure_means(client: Client, dsn: str) -> None:
     def decode(job: RunningJob) -> Any:
         if job.payload == "fail":

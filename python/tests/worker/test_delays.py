@@ -195,6 +195,7 @@ def test_no_text_that_the_server_accepts_is_refused(dsn):
     assert [seconds_of(text) for text in texts[:8]] == [30, 30, 300, 3900, 5400, 420 * DAY, 100, 0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("delay", "pause"),
     [("0", None), (timedelta(0), "queue"), (PASSED[-1], None), (PASSED[-1], "queue")],
@@ -217,6 +218,7 @@ def test_snoozes_without_a_wait_are_counted_and_use_no_attempt(dsn, client, dela
     assert claims[5] - claims[3] >= 2 * FLOOR
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pause", [None, "queue"])
 @pytest.mark.parametrize("how", ["burst", "run_jobs"])
 def test_a_burst_and_a_test_stay_for_a_snooze_of_zero(dsn, client, how, pause):
@@ -232,6 +234,7 @@ def test_a_burst_and_a_test_stay_for_a_snooze_of_zero(dsn, client, how, pause):
     assert client.get_job(job_id).state == "completed"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["thread", "process", "list", "run_jobs"])
 def test_a_burst_finishes_a_job_that_works_in_chunks(dsn, client, tmp_path, how):
     payload = {"log": str(tmp_path / "chunks"), "chunks": 12}
@@ -247,6 +250,7 @@ def test_a_burst_finishes_a_job_that_works_in_chunks(dsn, client, tmp_path, how)
     assert how == "run_jobs" or jobs[0].snooze_count == 11
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("delay", "pause"), [("0", None), (PASSED[0], None), (ZERO[0], "queue")])
 def test_a_burst_ends_beside_a_receiver_that_always_refuses(dsn, client, delay, pause):
     job_id, worker = client.enqueue_job("mail"), Worker(dsn)

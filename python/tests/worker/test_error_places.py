@@ -9,6 +9,8 @@ from pgbaton import Client, Worker, task
 from pgbaton._runtime.frames import OURS
 from pgbaton._runtime.outcomes import message_of
 
+pytestmark = pytest.mark.slow
+
 
 def in_a_library() -> None:
     json.loads("{")

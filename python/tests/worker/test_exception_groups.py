@@ -14,6 +14,8 @@ from process_handlers import in_own_loop, in_task_group, refuse
 from pgbaton import Cancelled, Fail, Retry, Snooze, Worker, task, testing
 from pgbaton._runtime.outcomes import Released, Stopped, members_of, of_error, with_cause
 
+pytestmark = pytest.mark.slow
+
 HOUR = timedelta(hours=1)
 RULES = {ConnectionError: Snooze(HOUR)}
 

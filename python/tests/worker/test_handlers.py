@@ -27,6 +27,8 @@ from pgbaton._runtime.handlers.processes import Child
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.outcomes import Outcome, message_of
 
+pytestmark = pytest.mark.slow
+
 HOUR = timedelta(hours=1)
 
 
@@ -62,7 +64,6 @@ def test_handlers_by_queue_and_job_type(client: Client, worker: Worker) -> None:
     assert client.get_job(last).result == "done"
 
 
-@pytest.mark.slow
 def test_any_callable_is_a_handler(client: Client, worker: Worker) -> None:
     class Called:
         def __call__(self, job: RunningJob) -> str:
@@ -86,7 +87,6 @@ def test_any_callable_is_a_handler(client: Client, worker: Worker) -> None:
         assert client.get_job(job_id).result == job_type.replace("partial", "called")
 
 
-@pytest.mark.slow
 def test_only_the_job_types_of_handlers_are_claimed(client: Client, worker: Worker) -> None:
     worker.handler("mail", "letter")(lambda job: None)
     worker.handler("orders")(lambda job: None)
@@ -150,7 +150,6 @@ def test_fail_is_permanent(client: Client, worker: Worker) -> None:
     assert (job.state, job.attempt, job.error_message) == ("failed", 1, "no such address")
 
 
-@pytest.mark.slow
 def test_fail_that_is_not_permanent_is_a_failed_attempt(client: Client, worker: Worker) -> None:
     job = ended(client, worker, raises(pgbaton.Fail("not now", permanent=False)))
     assert (job.state, job.error_message, job.retry_count) == ("retry", "not now", 1)
@@ -168,7 +167,6 @@ OVERFLOWING = "3000000000 months -250000000 years 1 hour"
 """It adds up to an hour, but the server cannot read it."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "says"),
     [
@@ -191,7 +189,6 @@ def test_a_number_is_refused_as_a_delay() -> None:
             wrong()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("said", "says"),
     [
@@ -225,7 +222,6 @@ REFUSES_PROGRESS = """
 """
 
 
-@pytest.mark.slow
 def test_progress_that_the_database_refuses_ends_no_worker(
     own_dsn: str, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -246,7 +242,6 @@ def test_progress_that_the_database_refuses_ends_no_worker(
             wait_for_state(client, job_id, "completed")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_async", [False, True])
 @pytest.mark.parametrize("code", [0, 1, "bye"])
 def test_a_handler_that_exits_fails_its_job_only(
@@ -257,7 +252,6 @@ def test_a_handler_that_exits_fails_its_job_only(
     assert (job.error_message or "").startswith(f"SystemExit: {code}")
 
 
-@pytest.mark.slow
 def test_an_error_message_names_the_exception_and_its_line(client: Client, worker: Worker) -> None:
     message = ended(client, worker, raises(ValueError("no funds"))).error_message or ""
     assert message.startswith("ValueError: no funds (")
@@ -270,7 +264,6 @@ class Unspeakable(Exception):
         raise RuntimeError("speechless")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "says"),
     [
@@ -306,14 +299,12 @@ def test_the_place_of_an_error_is_told_in_a_package_of_a_similar_name() -> None:
     assert message_of(caught.value) == f"ValueError: gone ({place}:1 in <module>)"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("result", [{1, 2}, float("nan"), "a\0b", object(), {"a": b"b"}])
 def test_a_non_json_result_fails_the_job(client: Client, worker: Worker, result: Any) -> None:
     job = ended(client, worker, lambda job: result)
     assert "result is not a JSON value" in (job.error_message or "")
 
 
-@pytest.mark.slow
 def test_a_worker_makes_do_with_the_threads_that_it_can_have(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -339,7 +330,6 @@ def test_a_worker_makes_do_with_the_threads_that_it_can_have(
     assert threads == {"pgbaton-1", "pgbaton-2"}
 
 
-@pytest.mark.slow
 def test_a_result_at_the_limit_of_recursion_does_not_end_the_worker(
     client: Client, worker: Worker
 ) -> None:
@@ -358,7 +348,6 @@ def test_a_result_at_the_limit_of_recursion_does_not_end_the_worker(
     assert {client.get_job(job_id).state for job_id in ids} == {"failed"}
 
 
-@pytest.mark.slow
 def test_a_result_is_kept_as_it_was_returned(client: Client, worker: Worker) -> None:
     """An outcome may wait for others while the program goes on with what was returned."""
     result: list[object] = [1]
@@ -381,7 +370,6 @@ REFUSE = """
 """
 
 
-@pytest.mark.slow
 def test_a_result_that_the_database_refuses_fails_its_own_job_only(own_dsn: str) -> None:
     with psycopg.connect(own_dsn) as admin:
         admin.execute(REFUSE)
@@ -428,12 +416,10 @@ def in_process(dsn: str, client: Client, what: str, **options: Any) -> JobInfo:
     return client.get_job(job_id)
 
 
-@pytest.mark.slow
 def test_a_process_handler_runs_in_another_process(dsn: str, client: Client) -> None:
     assert in_process(dsn, client, "pid").result not in (None, os.getpid())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("what", "says"),
     [
@@ -463,7 +449,6 @@ worker.run(burst=True)
 """
 
 
-@pytest.mark.slow
 def test_a_process_that_imports_its_program_does_not_run_the_worker(
     dsn: str, client: Client, tmp_path: Path
 ) -> None:
@@ -480,13 +465,11 @@ def test_a_process_that_imports_its_program_does_not_run_the_worker(
     ] * 2
 
 
-@pytest.mark.slow
 def test_an_exception_of_a_class_that_only_its_process_has(dsn: str, client: Client) -> None:
     """The worker cannot read it, and yet knows what it said."""
     assert in_process(dsn, client, "give up").error_message == "no such house"
 
 
-@pytest.mark.slow
 def test_leftover_threads_cannot_report_for_the_next_job(dsn: str, client: Client) -> None:
     """Nor do they write into what the process says when the handler has ended."""
     worker = Worker(dsn, capacity=1)
@@ -498,7 +481,6 @@ def test_leftover_threads_cannot_report_for_the_next_job(dsn: str, client: Clien
     assert client.get_job(ids[-1]).current_stage is None
 
 
-@pytest.mark.slow
 def test_each_job_of_a_process_has_a_context_of_its_own(dsn: str, client: Client) -> None:
     worker = Worker(dsn, capacity=1)
     worker.handler("mail", process=True)(process_handlers.work)
@@ -507,14 +489,12 @@ def test_each_job_of_a_process_has_a_context_of_its_own(dsn: str, client: Client
     assert [client.get_job(job_id).result for job_id in ids] == [None, None]
 
 
-@pytest.mark.slow
 def test_a_process_handler_that_floods_memory(dsn: str, client: Client) -> None:
     job = in_process(dsn, client, "flood", memory_limit=2 << 30)
     assert job.state == "failed"
     assert "MemoryError" in (job.error_message or "")
 
 
-@pytest.mark.slow
 def test_a_process_handler_that_never_ends_is_killed_at_its_timeout(
     dsn: str, client: Client
 ) -> None:
@@ -523,7 +503,6 @@ def test_a_process_handler_that_never_ends_is_killed_at_its_timeout(
     assert job.error_message == "the handler ran longer than 0:00:05"
 
 
-@pytest.mark.slow
 def test_a_program_that_a_killed_process_left_holds_nobody_up(dsn: str, client: Client) -> None:
     began = time.monotonic()
     job = in_process(dsn, client, "leave a program", timeout=ENOUGH_FOR_A_PROCESS)
@@ -531,7 +510,6 @@ def test_a_program_that_a_killed_process_left_holds_nobody_up(dsn: str, client: 
     assert time.monotonic() - began < 50  # it would go on for 60 seconds
 
 
-@pytest.mark.slow
 def test_the_death_of_an_idle_process_fails_no_job(dsn: str, client: Client) -> None:
     """As the kernel ends one that has much memory."""
     worker = Worker(dsn, capacity=1)
@@ -546,7 +524,6 @@ def test_the_death_of_an_idle_process_fails_no_job(dsn: str, client: Client) -> 
         assert wait_for_state(client, after, "completed", "failed") == "completed"
 
 
-@pytest.mark.slow
 def test_a_process_that_was_killed_as_its_handler_ended_gets_no_other_job(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -565,7 +542,6 @@ def test_a_process_that_was_killed_as_its_handler_ended_gets_no_other_job(
     assert job.state == "completed"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_a_signal_to_a_starting_process_fails_no_job(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch, number: signal.Signals

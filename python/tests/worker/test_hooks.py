@@ -18,6 +18,8 @@ from workers import Running, running, wait_for_state, wait_until
 import pgbaton
 from pgbaton import Client, Fail, Failure, Retry, RunningJob, Snooze, Worker, current_job
 
+pytestmark = pytest.mark.slow
+
 HOUR = timedelta(hours=1)
 KINDS = ["async", "thread", "process"]
 context = contextvars.ContextVar("context", default="nothing")
@@ -93,7 +95,6 @@ def test_hooks_are_entered_around_each_attempt(client: Client, worker: Worker, k
     assert log.said == [f"plain for {job_id}", "awaited", "awaited ends", "plain ends"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_hooks_see_what_the_handler_raises(client: Client, worker: Worker, kind: str) -> None:
     log = Log()
@@ -107,7 +108,6 @@ def test_hooks_see_what_the_handler_raises(client: Client, worker: Worker, kind:
     assert (client.get_job(job_id).error_message or "").startswith("ValueError: ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_hook_that_fails_fails_the_attempt(client: Client, worker: Worker, kind: str) -> None:
     def broken(job: RunningJob) -> Iterator[None]:
@@ -120,7 +120,6 @@ def test_a_hook_that_fails_fails_the_attempt(client: Client, worker: Worker, kin
     assert "no context" in (client.get_job(job_id).error_message or "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("error", [SystemExit, KeyboardInterrupt, asyncio.CancelledError])
 @pytest.mark.parametrize("when", ["before", "after"])
 @pytest.mark.parametrize("way", ["plain", "awaited"])
@@ -148,7 +147,6 @@ def test_whatever_a_hook_raises_ends_the_attempt_only(
     assert error.__name__ in (client.get_job(job_id).error_message or "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_hook_may_swallow_an_exception(client: Client, worker: Worker, kind: str) -> None:
     @worker.around
@@ -242,7 +240,6 @@ def test_observers_are_told_of_each_failure(client: Client, worker: Worker, kind
     assert observed.last[0].message == client.get_job(job_id).error_message
 
 
-@pytest.mark.slow
 def test_observers_see_failures_without_an_exception(client: Client, worker: Worker) -> None:
     """A process that was killed raised nothing."""
     observed = Observed(worker)
@@ -253,7 +250,6 @@ def test_observers_see_failures_without_an_exception(client: Client, worker: Wor
     assert "killed by SIGKILL" in killed.message
 
 
-@pytest.mark.slow
 def test_control_flow_exceptions_are_not_failures(client: Client, worker: Worker) -> None:
     observed = Observed(worker)
 
@@ -281,7 +277,6 @@ class Broken:
         raise self.error
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "error", [KeyError, SystemExit, KeyboardInterrupt, GeneratorExit, asyncio.CancelledError]
 )
@@ -472,7 +467,6 @@ RULED: dict[str, tuple[Exception, str, int, bool]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("what", RULED)
 @pytest.mark.parametrize("kind", ["async", "thread"])
 def test_exception_rules_decide_the_outcome(

@@ -7,6 +7,8 @@ import pytest
 
 from pgbaton import Client, Worker
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("burst", [False, True])
 @pytest.mark.parametrize("recovered_by", ["the worker", "another session"])

@@ -15,6 +15,8 @@ from workers import consumer_of, running, wait_for_state, wait_until
 
 from pgbaton import Client, RunningJob, Worker
 
+pytestmark = pytest.mark.slow
+
 SECOND = timedelta(seconds=1)
 
 
@@ -53,7 +55,6 @@ def gate() -> Any:
     gate.opened.set()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "lease"), [("sync", None), ("async", 60 * SECOND)])
 @pytest.mark.usefixtures("early_renewals")
 def test_a_lease_outlasts_the_handler(
@@ -77,7 +78,6 @@ def test_a_lease_outlasts_the_handler(
     assert client.get_job(job_id).attempt == 1
 
 
-@pytest.mark.slow
 def test_a_thread_that_never_ends_is_given_up_after_its_timeout(
     dsn: str, client: Client, gate: Gate, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -114,7 +114,6 @@ def take_away(client: Client, job_id: int) -> None:
     assert client.mark_worker_unresponsive(worker_id) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["sync", "async"])
 def test_the_next_job_of_a_key_waits_for_a_handler_that_lost_its_lease(
     dsn: str, client: Client, gate: Gate, kind: str, caplog: pytest.LogCaptureFixture
@@ -139,7 +138,6 @@ def test_the_next_job_of_a_key_waits_for_a_handler_that_lost_its_lease(
     assert "lost its lease: its outcome is dropped" in caplog.text
 
 
-@pytest.mark.slow
 def test_two_workers_of_one_process_mind_each_others_keys(
     dsn: str, client: Client, gate: Gate, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -202,7 +200,6 @@ def held(conn: psycopg.Connection[Any]) -> int:
     return int(row[0])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("capacity", [1, 3])
 def test_a_worker_never_holds_more_than_its_capacity(
     dsn: str, client: Client, conn: psycopg.Connection[Any], gate: Gate, capacity: int
@@ -220,7 +217,6 @@ def test_a_worker_never_holds_more_than_its_capacity(
     assert gate.most_at_once == capacity
 
 
-@pytest.mark.slow
 def test_no_two_jobs_of_a_key_overlap_when_leases_are_lost(dsn: str, client: Client) -> None:
     """Three workers of one process lose their leases again and again while threads run."""
     client.create_fifo_queue("chaos", max_attempts=None)

@@ -2,9 +2,12 @@
 
 from datetime import timedelta
 
+import pytest
 from workers import running, wait_until
 
 from pgbaton import Worker
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_list_that_is_filling_is_no_finding(dsn, client):

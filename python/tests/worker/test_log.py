@@ -13,6 +13,8 @@ from workers import running, wait_for_state
 
 from pgbaton import Client, Fail, Retry, RunningJob, Worker
 
+pytestmark = pytest.mark.slow
+
 
 def test_fifo_events_are_logged(
     dsn: str, client: Client, conn, caplog: pytest.LogCaptureFixture
@@ -66,7 +68,6 @@ def test_fifo_events_are_logged(
     assert fields["worker_id"] == worker.worker_id
 
 
-@pytest.mark.slow
 def test_a_failure_is_logged_with_its_traceback(
     dsn: str, client: Client, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -89,7 +90,6 @@ def test_a_failure_is_logged_with_its_traceback(
     assert (fields["job_id"], fields["job_type"], fields["attempt"]) == (job_id, "letter", 1)
 
 
-@pytest.mark.slow
 def test_the_worker_role_is_enough(
     dsn: str, client: Client, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -103,7 +103,6 @@ def test_the_worker_role_is_enough(
     assert client.get_job(job_id).result == 7
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("completes", "may_look", "warns"),
     [("itself", True, False), ("itself", False, True), ("another", True, True)],

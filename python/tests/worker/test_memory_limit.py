@@ -9,6 +9,8 @@ from process_handlers import allocate
 from pgbaton import Snooze, Worker
 from pgbaton._runtime.system.memory import has_exhausted, is_out_of_memory
 
+pytestmark = pytest.mark.slow
+
 LIMIT = 4000
 """MB of address space, which the handler reserves without touching it."""
 

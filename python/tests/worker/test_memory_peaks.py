@@ -13,6 +13,8 @@ from pgbaton import Worker
 from pgbaton._runtime.shared.lifecycle import Lifecycle
 from pgbaton._runtime.system.memory import resident_memory
 
+pytestmark = pytest.mark.slow
+
 LIMIT, HIGH, UNREADABLE = 1000, 1001, 0
 
 
@@ -98,7 +100,6 @@ def test_claims_follow_the_memory_while_no_job_ends(dsn, client, memory, caplog,
     assert events(caplog) == ["restart", "resumed"]
 
 
-@pytest.mark.slow
 def test_memory_that_is_really_freed_ends_the_pause(dsn, client):
     worker = Worker(dsn, max_memory=resident_memory() + (100 << 20))
     with beside_a_long_job(worker, client):

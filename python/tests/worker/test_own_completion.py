@@ -6,6 +6,8 @@ from process_handlers import complete_itself
 
 from pgbaton import Worker, testing
 
+pytestmark = pytest.mark.slow
+
 
 async def in_the_loop(job):
     return complete_itself(job)

@@ -14,6 +14,8 @@ from workers import running, wait_for_state, wait_until
 from pgbaton import Schedule, Worker, scheduled_at, task
 from pgbaton.errors import NotPermitted
 
+pytestmark = pytest.mark.slow
+
 SECOND = timedelta(seconds=1)
 
 
@@ -40,7 +42,6 @@ def test_two_workers_run_each_time_once(dsn, client):
     assert scheduled_at(client.get_job(tick.enqueue(client, 1))) is None
 
 
-@pytest.mark.slow
 def test_an_old_worker_that_restarts_keeps_the_new_schedule(dsn, client):
     for cron in ("@monthly", "@yearly", "@monthly"):
         worker_of(dsn, task("mail", "t", schedule=cron)(lambda: None)).run(burst=True)
@@ -82,7 +83,6 @@ def removes(worker, client, conn):
     return not client.blocked_keys("orders")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "reason"),
     [({"payload": {"full": True}}, "takes no argument 'full'"), ({"job_type": "new"}, "'new'")],
@@ -123,7 +123,6 @@ def test_a_rollback_continues_despite_a_leftover_job(
         assert reason in record.getMessage()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("payload", "job_type", "is_removed"),
     [
@@ -143,7 +142,6 @@ def test_a_scheduled_job_is_removed_only_if_no_task_accepts_it(
     assert removes(worker, client, conn) == is_removed
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("register", [Worker.handler, Worker.batch_handler])
 @pytest.mark.parametrize("job_type", ["other", None])
 def test_a_plain_handler_takes_any_payload(dsn, client, conn, register, job_type):
@@ -153,7 +151,6 @@ def test_a_plain_handler_takes_any_payload(dsn, client, conn, register, job_type
     assert not removes(worker, client, conn)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("decoded", "is_removed"), [({"rows": 1}, False), ({"full": 1}, True), (OSError(), False)]
 )
@@ -170,7 +167,6 @@ def test_the_decoded_payload_is_what_must_fit(dsn, client, conn, decoded, is_rem
     assert removes(worker, client, conn) == is_removed
 
 
-@pytest.mark.slow
 def test_an_old_worker_leaves_a_run_to_new_workers_until_they_stop(dsn, client, conn):
     failed_run(client, {"rows": 5})
     old, new = worker_of(dsn, periodic(lambda: None)), worker_of(dsn, periodic(takes_rows))
@@ -183,7 +179,6 @@ def test_an_old_worker_leaves_a_run_to_new_workers_until_they_stop(dsn, client, 
     assert removes(old, client, conn)
 
 
-@pytest.mark.slow
 def test_a_run_stays_for_a_worker_that_has_its_task_without_a_schedule(dsn, client, conn):
     failed_run(client, {}, "other")
     own, other = worker_of(dsn, periodic(takes_rows)), Worker(dsn)
@@ -195,7 +190,6 @@ def test_a_run_stays_for_a_worker_that_has_its_task_without_a_schedule(dsn, clie
     assert removes(own, client, conn)
 
 
-@pytest.mark.slow
 def test_a_removed_run_can_be_retried_by_a_later_release(dsn, client, conn):
     job_id = failed_run(client, {"rows": 5})
     assert removes(worker_of(dsn, periodic(lambda: None)), client, conn)
@@ -239,7 +233,6 @@ def mailer_dsn(dsn, client, conn):
     conn.execute(f"drop role {role}")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("queue", ["mail", "orders"])
 def test_a_schedule_that_lacks_a_grant_spares_other_jobs(
     mailer_dsn, client, monkeypatch, caplog, queue
@@ -255,7 +248,6 @@ def test_a_schedule_that_lacks_a_grant_spares_other_jobs(
         wait_until(client.list_schedules)
 
 
-@pytest.mark.slow
 def test_a_schedule_that_lacks_a_grant_fails_a_burst(mailer_dsn):
     with pytest.raises(NotPermitted, match="may not enqueue"):
         worker_of(mailer_dsn, task("mail", "t", schedule="@yearly")(lambda: None)).run(burst=True)

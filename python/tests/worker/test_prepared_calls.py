@@ -5,6 +5,8 @@ from workers import running, wait_until
 
 from pgbaton import Client, Worker
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def dsn(own_dsn):

@@ -21,6 +21,8 @@ from pgbaton import (
 )
 from pgbaton.testing import run_jobs
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("kind", [*KINDS, "key batch", "run_jobs"])
 def test_each_outcome_stores_the_progress_for_the_next_attempt(dsn, client, kind):
@@ -115,7 +117,6 @@ def test_a_test_can_stop_the_worker_after_a_step(client):
     assert steps == [(first, 0), (first, 1), (second, 0), (second, 1)]
 
 
-@pytest.mark.slow
 def test_an_answer_that_a_process_did_not_read_disturbs_no_other_job(dsn, client):
     register(worker := Worker(dsn, capacity=1), "mail", "process", interrupted_while_asking)
     ids = client.enqueue_batch("mail", ["a", "b"])
@@ -129,7 +130,6 @@ REFUSING = """
 """
 
 
-@pytest.mark.slow
 def test_a_refused_progress_loses_no_outcome(own_dsn, caplog):
     error, logged = ("no such character", "22P05"), "the progress of job"
     worker = Worker(own_dsn)
@@ -148,7 +148,6 @@ def test_a_refused_progress_loses_no_outcome(own_dsn, caplog):
     assert (counts.completed, counts.retried, logged in caplog.text) == (1, 1, True)
 
 
-@pytest.mark.slow
 def test_the_import_of_the_guide_resumes_after_each_deployment(dsn, client, tmp_path, monkeypatch):
     monkeypatch.setenv("PGBATON_DSN", dsn)
     page = (_assemble.source_root() / "docs/long-jobs.md").read_text("utf-8")

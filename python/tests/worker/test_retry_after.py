@@ -78,6 +78,7 @@ def test_it_is_only_a_minimum_in_rules_groups_and_copies():
     assert {(one.retry_in, one.min_retry_in) for one in outcomes} == {(None, MINUTE)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [*KINDS, "key batch", "run_jobs"])
 def test_a_retry_waits_for_the_later_of_header_and_backoff(dsn, client, kind):
     client.update_queue("orders", backoff_schedule=[10 * MINUTE])

@@ -24,6 +24,8 @@ from pgbaton._runtime.claiming import advice
 from pgbaton._runtime.execution.handover import Handover
 from pgbaton._runtime.handlers.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 SECOND = timedelta(seconds=1)
 
 
@@ -83,7 +85,6 @@ def wait_for_more(runs, number):
     wait_until(lambda: len(runs) >= wanted)
 
 
-@pytest.mark.slow
 def test_timers_leave_claims_alone_while_slow_and_then_return(
     dsn, client, slow_moment, monkeypatch
 ):
@@ -111,7 +112,6 @@ def test_timers_leave_claims_alone_while_slow_and_then_return(
     assert len(logins) == 1
 
 
-@pytest.mark.slow
 def test_timers_run_although_the_server_refuses_another_connection(
     dsn, client, slow_moment, monkeypatch
 ):

@@ -11,6 +11,8 @@ from workers import consumer_of, running, wait_for_state, wait_until
 
 from pgbaton import AsyncClient, Client, Worker
 
+pytestmark = pytest.mark.slow
+
 ROLES = "pgbaton_worker, pgbaton_producer"
 ENDINGS = {"dropped": "drop role {}", "revoked": f"revoke {ROLES} from {{}}"}
 
@@ -69,7 +71,6 @@ def test_a_real_refusal_is_raised(store, is_always_new):
         assert client.enqueue_job("mail")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", ENDINGS)
 def test_a_worker_stores_its_outcome_and_listens_as_the_new_login(store, client, ending):
     worker = Worker(store, poll_every=timedelta(hours=1))
@@ -83,7 +84,6 @@ def test_a_worker_stores_its_outcome_and_listens_as_the_new_login(store, client,
     assert (client.get_job(job_id).attempt, len(store.logins)) == (1, 3)
 
 
-@pytest.mark.slow
 def test_a_worker_whose_rights_are_gone_ends_with_the_error(store, client):
     def revoke(job):
         store.admin.execute(ENDINGS["revoked"].format(store.logins[-1]))

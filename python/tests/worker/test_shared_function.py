@@ -1,7 +1,11 @@
 """Several tasks may be made from one function."""
 
+import pytest
+
 from pgbaton import task
 from pgbaton.testing import run_jobs
+
+pytestmark = pytest.mark.slow
 
 
 def send() -> None:

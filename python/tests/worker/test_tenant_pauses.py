@@ -11,6 +11,8 @@ from workers import consumer_of, running, wait_for_state, wait_until
 
 from pgbaton import AsyncClient, Client, Snooze, Worker, testing
 
+pytestmark = pytest.mark.slow
+
 HOUR = timedelta(hours=1)
 
 
@@ -54,7 +56,6 @@ def add_handler(worker, kind, dsn):
         worker.handler("mail", **options)(own.get(kind, send))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("scope", ["tenant", "queue"])
 @pytest.mark.parametrize("kind", ["thread", "async", "process", "list", "transaction", "rule"])
 def test_a_handler_pauses_its_tenant_or_queue(dsn, client, kind, scope):
@@ -78,7 +79,6 @@ def test_jobs_on_their_way_to_the_loop_go_back_and_do_not_count(dsn, client, ten
     assert paused(client) == [tenant or "default"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("scope", ["tenant", "queue"])
 @pytest.mark.parametrize("queue", ["mail", "orders"])
 def test_jobs_claimed_ahead_go_back_in_order(dsn, client, conn, monkeypatch, queue, scope):
@@ -183,7 +183,6 @@ def test_a_list_pauses_the_tenants_of_its_snoozed_jobs(dsn, client, is_raised):
     assert paused(client) == (["a", "b"] if is_raised else ["a"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("scope", ["tenant", "queue"])
 def test_run_jobs_heeds_pauses_and_rates_and_can_advance_past_them(own_dsn, scope):
     worker = Worker()

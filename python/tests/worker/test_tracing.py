@@ -18,6 +18,8 @@ from workers import running, wait_for_state
 import pgbaton
 from pgbaton import AsyncClient, Client, RunningJob, Worker
 
+pytestmark = pytest.mark.slow
+
 if TYPE_CHECKING:
     from opentelemetry.sdk.trace import ReadableSpan
     from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
@@ -128,7 +130,6 @@ def test_a_job_without_a_trace_begins_one(
     assert span.parent is None
 
 
-@pytest.mark.slow
 def test_jobs_that_a_handler_enqueues_join_its_trace(
     dsn: str, client: Client, spans: InMemorySpanExporter, tracer: Tracer
 ) -> None:
@@ -153,7 +154,6 @@ def test_jobs_that_a_handler_enqueues_join_its_trace(
     assert is_child(two, one)
 
 
-@pytest.mark.slow
 def test_every_way_to_enqueue_takes_the_span_along(
     dsn: str, client: Client, tracer: Tracer
 ) -> None:
@@ -200,7 +200,6 @@ def test_a_context_that_is_too_large_is_cut(client: Client, tracer: Tracer) -> N
     assert client.get_job(none).headers == {"mine": "x" * 4080}
 
 
-@pytest.mark.slow
 def test_failed_attempts_are_errors_and_all_are_children_of_the_producer(
     dsn: str, client: Client, spans: InMemorySpanExporter, tracer: Tracer
 ) -> None:
@@ -236,7 +235,6 @@ def test_failed_attempts_are_errors_and_all_are_children_of_the_producer(
     assert found[str(later), 1].status.is_unset
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["async", "thread"])
 def test_a_tracer_that_fails_fails_the_attempt_only(
     dsn: str,
@@ -280,7 +278,6 @@ HOSTILE = [
 ]
 
 
-@pytest.mark.slow
 def test_hostile_headers_stop_no_job(dsn: str, client: Client, spans: InMemorySpanExporter) -> None:
     worker = Worker(dsn)
     worker.handler("mail")(lambda job: job.headers)
@@ -327,7 +324,6 @@ PROGRAM = """
 """
 
 
-@pytest.mark.slow
 def test_without_the_extra_headers_are_just_carried(dsn: str, client: Client) -> None:
     done = subprocess.run(
         [sys.executable, "-c", textwrap.dedent(PROGRAM), dsn],

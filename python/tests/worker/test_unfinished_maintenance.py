@@ -14,6 +14,8 @@ from pgbaton._runtime.background import timers
 from pgbaton.cli import _workers
 from pgbaton.http import _app
 
+pytestmark = pytest.mark.slow
+
 HOUR = timedelta(hours=1)
 RUNS = 2100
 """A call enqueues at most 1000 runs of one schedule."""
@@ -38,7 +40,6 @@ def test_the_pause_is_as_long_as_the_call(done, took, usual, seconds):
     assert seconds_to_next_call(done, took, usual) == seconds
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("backlog")
 def test_a_worker_continues_within_the_minute(dsn, monkeypatch):
     monkeypatch.setattr(timers, "seconds_to_maintenance", lambda now: 3600)
@@ -50,7 +51,6 @@ def test_a_worker_continues_within_the_minute(dsn, monkeypatch):
     assert [pause < 3600 for pause in asyncio.run(pauses())] == [True, True, False]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("backlog")
 def test_a_burst_gets_the_jobs_of_all_due_schedules(dsn, conn):
     worker = Worker(dsn)
@@ -59,7 +59,6 @@ def test_a_burst_gets_the_jobs_of_all_due_schedules(dsn, conn):
     assert len(stored_jobs(conn)) >= RUNS
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("backlog")
 def test_a_single_maintain_finishes_and_adds_up(dsn, capsys):
     _workers.maintain(dsn=dsn, as_json=True)
@@ -68,7 +67,6 @@ def test_a_single_maintain_finishes_and_adds_up(dsn, capsys):
     assert "unfinished" not in done
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("backlog")
 def test_a_repeating_maintain_continues_before_its_interval(dsn, capsys):
     with Client(dsn) as client:
@@ -77,7 +75,6 @@ def test_a_repeating_maintain_continues_before_its_interval(dsn, capsys):
     assert "scheduled 1000, schedules unfinished" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("backlog")
 def test_a_gateway_continues_before_its_interval(dsn, monkeypatch):
     pauses = []

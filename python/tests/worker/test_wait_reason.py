@@ -6,6 +6,8 @@ import pytest
 from pgbaton import Client
 from pgbaton._client.calls import JsonbLoader, JsonTextLoader
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("loader", [JsonbLoader, JsonTextLoader])
 def test_an_empty_queue_is_idle_and_a_locked_job_is_busy(

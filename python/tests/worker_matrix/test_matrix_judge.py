@@ -8,9 +8,6 @@ from worker_matrix import judge
 from worker_matrix.log import Log
 from worker_matrix.modes import MODES
 
-pytestmark = pytest.mark.slow
-
-
 KILL = {"what": "killed", "worker": "first"}
 PAUSE = {"what": "paused", "at": 0, "keys": None}
 RESUME = {"what": "resuming", "at": 100}

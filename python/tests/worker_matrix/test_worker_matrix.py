@@ -18,9 +18,6 @@ from worker_matrix.events import EVENTS
 from worker_matrix.judge import broken_rules
 from worker_matrix.modes import MODES
 
-pytestmark = pytest.mark.slow
-
-
 # A cell mostly waits, and has up to ten of the server's hundred connections.
 SIDE_BY_SIDE = int(os.environ.get("MATRIX_CELLS") or 8)
 CELLS = [

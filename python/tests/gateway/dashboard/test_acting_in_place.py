@@ -6,8 +6,6 @@ from browser import filters, opened, row, show_job
 from internals import age_heartbeats
 from playwright.sync_api import expect
 
-pytestmark = pytest.mark.slow
-
 MARKUP = "<img src=x onerror=window.pwned=1> & #"
 
 
@@ -28,6 +26,7 @@ def fail(client, queue, **options):
     client.fail_job(job.id, "down", job.lease_token, **options)
 
 
+@pytest.mark.slow
 def test_a_silent_worker_is_marked_and_released(page, client, gateway_dsn, queue):
     name = f"{queue} {MARKUP}"
     job_id = client.enqueue_job(queue)
@@ -58,6 +57,7 @@ def test_a_long_backoff_names_the_button(page, client, queue):
     expect(shown.get_by_role("button", name=f"Run now job {job_id}")).to_be_visible()
 
 
+@pytest.mark.slow
 def test_a_tenant_is_paused_resumed_and_limited(page, client, queue):
     client.set_tenant_mode(queue)
     client.set_tenant_limits(queue, max_running=5)
@@ -78,6 +78,7 @@ def test_a_tenant_is_paused_resumed_and_limited(page, client, queue):
     expect(page.locator("#said")).to_contain_text("60 per minute, and no longer to 5 at once")
 
 
+@pytest.mark.slow
 def test_failures_link_to_jobs_and_an_empty_retry_names_reschedule(page, client, queue):
     client.set_tenant_mode(queue)
     job_id = client.enqueue_job(queue, tenant=MARKUP)
@@ -94,6 +95,7 @@ def test_failures_link_to_jobs_and_an_empty_retry_names_reschedule(page, client,
     expect(page.locator("#said")).to_contain_text("use Reschedule all in Jobs, on the tab Retrying")
 
 
+@pytest.mark.slow
 def test_a_refusal_names_a_button_and_nodes_name_their_tasks(page, client, queue):
     job_id = client.enqueue_job(queue, job_type="fetch")
     child = client.enqueue_job(queue, job_type=MARKUP, after=[job_id])
@@ -106,6 +108,7 @@ def test_a_refusal_names_a_button_and_nodes_name_their_tasks(page, client, queue
     expect(page.locator("#said")).to_contain_text("To give it up, use Cancel. The job's page")
 
 
+@pytest.mark.slow
 def test_a_monitor_is_offered_nothing_and_refused(browser, guarded, client, queue):
     client.set_tenant_mode(queue)
     client.enqueue_job(queue, tenant="a")
@@ -124,6 +127,7 @@ def test_a_monitor_is_offered_nothing_and_refused(browser, guarded, client, queu
         assert eye.status("POST", path, json={"tenant": "a", "seconds": 1}) == 403
 
 
+@pytest.mark.slow
 def test_home_notes_a_long_pause_and_leads_to_its_button(page, client, queue):
     client.set_tenant_mode(queue)
     client.enqueue_job(queue, tenant=MARKUP)
@@ -135,6 +139,7 @@ def test_home_notes_a_long_pause_and_leads_to_its_button(page, client, queue):
     assert client.list_tenants(queue)[0].paused_until is None
 
 
+@pytest.mark.slow
 def test_a_busy_worker_shows_what_it_handles(page, client, queue):
     client.worker_heartbeat(queue, subscriptions=[(queue, MARKUP), (queue, "b")])
     expect(row(page, "workers", queue)).to_contain_text(f"{queue} ({MARKUP}, b)")

@@ -25,6 +25,7 @@ def dead(client, queue):
     return job.id
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("address", ["job/{dead}", "key/{queue}/k", "dead/{queue}"])
 def test_only_the_edited_part_of_a_payload_changes(page, gateway, queue, dead, address):
     page.goto(f"{gateway.url}/#{address.format(dead=dead, queue=queue)}")
@@ -56,6 +57,7 @@ def test_a_refused_edit_is_kept(page, client, dead):
     assert client.payload_changes(dead) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("choice", "kept"), [("false", None), ("true", MARKUP)])
 def test_a_job_with_progress_asks_where_to_begin(page, client, queue, choice, kept):
     job_id = client.enqueue_job(queue)
@@ -80,6 +82,7 @@ def test_rescheduling_past_the_deadline_says_so(page, client, queue):
     expect(page.locator("#said.bad")).to_contain_text(f"job {job_id} will expire without starting")
 
 
+@pytest.mark.slow
 def test_a_schedule_shows_that_its_run_expired(page, gateway, client, queue):
     client.create_schedule(queue, queue, "@yearly", expires_in="1 hour")
     client.run_schedule(queue)
@@ -91,6 +94,7 @@ def test_a_schedule_shows_that_its_run_expired(page, gateway, client, queue):
     client.drop_schedule(queue)
 
 
+@pytest.mark.slow
 def test_a_monitor_is_not_offered_the_editor(browser, guarded, dead):
     for page in opened(browser, guarded):
         page.get_by_label("Token").fill("eye")
@@ -99,6 +103,7 @@ def test_a_monitor_is_not_offered_the_editor(browser, guarded, dead):
         expect(page.get_by_role("button", name="Edit payload")).to_have_count(0)
 
 
+@pytest.mark.slow
 def test_a_key_names_the_transaction_that_locks_it(page, gateway, gateway_dsn, orders):
     with psycopg.connect(gateway_dsn, application_name=MARKUP) as conn:
         Client(connection=conn).enqueue_job(orders, singleton_key="slow")
@@ -108,6 +113,7 @@ def test_a_key_names_the_transaction_that_locks_it(page, gateway, gateway_dsn, o
     expect(page.locator("#key-locked")).to_be_hidden()
 
 
+@pytest.mark.slow
 def test_charts_mark_changes_and_have_their_own_scales(page, gateway, gateway_dsn, client, queue):
     with psycopg.connect(gateway_dsn) as conn:
         for n in (5, 6):

@@ -48,6 +48,7 @@ def test_home_leads_to_the_slower_type_and_its_jobs(page):
     expect(page.locator("#jobs .nothing")).to_have_text("35 jobs found.")
 
 
+@pytest.mark.slow
 def test_home_leads_to_the_failing_worker(page):
     note = page.locator("#health li", has_text=BROKEN)
     expect(note).to_contain_text(ERROR)
@@ -80,6 +81,7 @@ def test_repeated_and_untyped_jobs_are_found(page, incident):
     expect(found).to_have_text([str(incident.lost)])
 
 
+@pytest.mark.slow
 def test_types_are_sorted_and_filtered(page):
     view = job_types(page)
     view.get_by_label("Of queue").select_option(QUEUE)

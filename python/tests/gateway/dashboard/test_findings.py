@@ -40,6 +40,7 @@ def show(page):
     return send
 
 
+@pytest.mark.slow
 def test_a_finding_stays_open_and_focused_while_it_changes(page, show):
     texts = {part: f"{part} {MARKUP}" for part in ("cause", "error", "detail", "advice")}
     backlog, failures = finding("backlog", headline=MARKUP, **texts), finding("failures")
@@ -80,6 +81,7 @@ def test_an_action_without_a_button_is_given_as_sql(page, show):
     )
 
 
+@pytest.mark.slow
 def test_actions_are_offered_by_role(browser, guarded, client, queue):
     client.enqueue_job(queue)
     client.pause_queue(queue)
@@ -115,6 +117,7 @@ def test_the_many_job_types_of_a_worker_are_folded(page, client, queue):
     client.unregister_worker(queue)
 
 
+@pytest.mark.slow
 def test_home_shows_an_incident_once(page, show):
     late = [finding("backlog", queue=name, subject={"incident": "a"}) for name in ("one", "two")]
     show(*late, finding("failures"))

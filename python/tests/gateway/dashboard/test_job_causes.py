@@ -4,8 +4,6 @@ import pytest
 from browser import show_job
 from playwright.sync_api import expect
 
-pytestmark = pytest.mark.slow
-
 MARKUP = "<img src=x onerror=window.pwned=1>"
 
 

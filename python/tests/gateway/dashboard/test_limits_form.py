@@ -37,6 +37,7 @@ def limits_of(client: Client, queue: str) -> QueueLimits | None:
     return next((found for found in client.list_queue_limits() if found.queue == queue), None)
 
 
+@pytest.mark.slow
 def test_limits_are_set_changed_and_removed(page: Page, client: Client, queue: str) -> None:
     dialog = form(page, queue)
     for label in (RUN, START, INTERVAL, BURST):
@@ -164,6 +165,7 @@ def test_the_form_works_by_keyboard_on_a_narrow_screen(
         assert found.max_running == 7
 
 
+@pytest.mark.slow
 def test_the_form_is_hidden_from_roles_that_cannot_set_limits(
     browser: Browser, guarded: Served, client: Client, queue: str, roles: dict[str, str]
 ) -> None:

@@ -18,8 +18,6 @@ from serving import Served, database, serving
 from pgbaton import Client, JobState, _assemble
 from pgbaton.cli._app import app
 
-pytestmark = pytest.mark.slow
-
 PAGE = (_assemble.source_root() / "docs" / "dashboard.md").read_text()
 COMMANDS = re.findall(r"^\| [^|]+ \| [^|]+ \| `([^`]+)` \|$", PAGE, re.M)
 # The clicks and fields that each task of the page takes from Home.
@@ -283,6 +281,7 @@ def scene(browser: Browser, desk: tuple[Served, Client]) -> Iterator[Scene]:
     client.drop_queue(queue, force=True)
 
 
+@pytest.mark.slow
 def test_the_guide_has_these_tasks() -> None:
     assert list(STEPS) == list(TASKS) == list(range(1, 23))
     assert len(COMMANDS) == 22
@@ -297,6 +296,7 @@ def test_a_task_takes_its_number_of_steps(scene: Scene, number: int) -> None:
     go(scene.page, "audit")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", COMMANDS)
 def test_the_guides_commands_exist(words: str) -> None:
     program, *rest = shlex.split(words.replace("ID", "17"))

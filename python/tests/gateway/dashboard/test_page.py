@@ -23,6 +23,7 @@ def dead_id(client: Client, queue: str) -> int:
     return job.id
 
 
+@pytest.mark.slow
 def test_numbers_follow_the_queue(page: Page, client: Client, queue: str) -> None:
     ready = row(page, "queues", queue).locator("td").nth(0)
     expect(ready).to_have_text("0")
@@ -145,6 +146,7 @@ def test_an_id_is_shown_as_it_is_typed(page: Page, client: Client, queue: str) -
     expect(field).to_have_value("")
 
 
+@pytest.mark.slow
 def test_skipping_asks_for_a_reason(
     page: Page, client: Client, orders: str, gateway_dsn: str
 ) -> None:
@@ -160,6 +162,7 @@ def test_skipping_asks_for_a_reason(
         assert found.fetchall() == [("handled by hand",)]
 
 
+@pytest.mark.slow
 def test_a_dead_letter_is_shown_and_requeued(page: Page, client: Client, orders: str) -> None:
     job_id = dead_id(client, orders)
     go(page, "dead").get_by_label("Queue", exact=True).select_option(orders)
@@ -207,6 +210,7 @@ def test_a_requeue_warns_that_others_come_first(page: Page, client: Client, orde
     expect(dialog).to_contain_text("jobs that came later run before it")
 
 
+@pytest.mark.slow
 def test_every_attempt_is_shown(page: Page, client: Client, queue: str) -> None:
     """Where the latest failed is open."""
     job_id = client.enqueue_job(queue, max_attempts=4)
@@ -316,6 +320,7 @@ def test_a_job_says_why_it_does_not_run(page: Page, client: Client, orders: str)
     expect(detail).to_contain_text("999999999")
 
 
+@pytest.mark.slow
 def test_workers_are_listed(page: Page, client: Client, queue: str) -> None:
     name = f"worker-{queue}"
     client.worker_heartbeat(name, capacity=7, tags=["eu"])
@@ -324,6 +329,7 @@ def test_workers_are_listed(page: Page, client: Client, queue: str) -> None:
     expect(cells.nth(2)).to_have_text("eu")
 
 
+@pytest.mark.slow
 def test_job_text_is_never_rendered_as_html(page: Page, client: Client) -> None:
     name = f"hostile {SHORT} {uuid.uuid4().hex[:8]}"
     client.create_fifo_queue(name, max_attempts=1)
@@ -452,6 +458,7 @@ def test_the_page_fits_a_narrow_screen(browser: Browser, gateway: Served, orders
         assert row(page, "blocked", orders).first.get_by_role("button", name="Skip").is_visible()
 
 
+@pytest.mark.slow
 def test_a_token_is_asked_for_once(browser: Browser, guarded: Served, orders: str) -> None:
     for page in opened(browser, guarded):
         page.get_by_label("Token").fill("wrong")
@@ -465,6 +472,7 @@ def test_a_token_is_asked_for_once(browser: Browser, guarded: Served, orders: st
         expect(page.get_by_label("Token")).to_be_hidden()
 
 
+@pytest.mark.slow
 def test_a_role_without_read_access_is_told_so(browser: Browser, guarded: Served) -> None:
     for page in opened(browser, guarded):
         page.get_by_label("Token").fill("till")

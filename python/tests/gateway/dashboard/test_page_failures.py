@@ -311,6 +311,7 @@ def test_an_invalid_condition_is_not_ignored(
 # Home -------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_unavailable_health_is_not_shown_as_healthy(page: Page) -> None:
     picture = {name: {"rows": []} for name in ("limits", "queues", "totals", "workers")}
     picture["health"] = {"error": "canceling statement due to statement timeout"}  # type: ignore[dict-item]

@@ -94,6 +94,7 @@ def test_what_another_queue_lacks_is_not_shown_while_loading(page, queue, orders
     held.let_go()
 
 
+@pytest.mark.slow
 def test_a_lost_connection_does_not_look_healthy(page):
     page.route("**/ui/live", lambda route: route.fulfill(body=""))
     page.reload()

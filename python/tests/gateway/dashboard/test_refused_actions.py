@@ -217,6 +217,7 @@ def narrowed(
     client.revoke_queue(roles["narrow"], queue, "monitor")
 
 
+@pytest.mark.slow
 def test_a_revoked_permission_is_explained(narrowed: tuple[Place, Callable[[], None]]) -> None:
     place, revoke = narrowed
     [job] = place.client.find_jobs({"queue": place.queue}).job_ids

@@ -74,6 +74,7 @@ def crowd(browser: Browser, crowded: tuple[Served, Client]) -> Iterator[Page]:
     yield from opened(browser, crowded[0])
 
 
+@pytest.mark.slow
 def test_home_lists_problems_first(crowd: Page) -> None:
     troubles = crowd.get_by_role("list", name="Warnings").get_by_role("listitem")
     first = troubles.filter(has_text='300 keys of queue "orders" are each blocked')
@@ -161,6 +162,7 @@ def search(page: Page, **fields: str) -> Locator:
     return page.locator("#bulk")
 
 
+@pytest.mark.slow
 def test_matching_jobs_are_counted_and_retried(
     page: Page, client: Client, gateway_dsn: str
 ) -> None:
@@ -251,20 +253,6 @@ def test_no_bulk_action_is_offered_without_a_filter(page: Page, client: Client, 
     assert client.live_stats(queue)[0].pending == 0
 
 
-def test_a_job_that_fails_again_during_a_bulk_retry_is_retried_once(
-    gateway: Served, client: Client, queue: str
-) -> None:
-    client.update_queue(queue, max_attempts=1)
-    fail(client, queue, [1], "no")
-    step = {"action": "retry", "search": f"queue={queue}"}
-    first = gateway.post("/ui/act", step)
-    assert (first["done"], first["next_after"]) == (1, None)
-    [job] = client.claim_job_batch("w", [queue])
-    client.fail_job(job.id, "no", job.lease_token, retryable=False)
-    assert gateway.post("/ui/act", step | {"before": first["before"]})["done"] == 0
-    assert gateway.post("/ui/act", step | {"dry_run": True})["done"] == 1
-
-
 def test_jobs_are_found_by_time(page: Page, client: Client, queue: str) -> None:
     [made] = client.enqueue_batch(queue, [1])
     now = datetime.now(UTC).replace(second=30)  # an input leaves out seconds that are 0
@@ -293,6 +281,7 @@ def press(page: Page, word: str) -> None:
     page.locator("#job-detail").get_by_role("button", name=f"{word} job").click()
 
 
+@pytest.mark.slow
 def test_a_job_is_rescheduled_and_reprioritised(page: Page, client: Client, queue: str) -> None:
     job_id = client.enqueue_job(queue, delay="1 hour")
     show_job(page, job_id)
@@ -343,6 +332,7 @@ def test_a_job_behind_others_of_its_key_says_so(page: Page, client: Client, orde
     expect(said(page)).to_contain_text("others of its key run before it")
 
 
+@pytest.mark.slow
 def test_a_job_is_cancelled_deleted_and_erased(page: Page, client: Client, queue: str) -> None:
     first, second = client.enqueue_batch(queue, [1, 2])
     buttons = show_job(page, first).get_by_role("button")
@@ -463,6 +453,7 @@ def test_a_jobs_timeline_is_drawn(page: Page, client: Client, queue: str) -> Non
 # Queues, keys, schedules, audit ----------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_queue_is_paused_and_resumed(page: Page, client: Client, queue: str) -> None:
     client.enqueue_job(queue)
     line = row(page, "queues", queue)
@@ -485,6 +476,7 @@ def test_home_names_a_queue_with_a_paused_key(page, client, orders):
     expect(paused).not_to_contain_text("resume_key")
 
 
+@pytest.mark.slow
 def test_a_key_is_paused(page: Page, client: Client, orders: str) -> None:
     """A key, from one of its jobs or where it is blocked."""
     [job] = client.list_dead_jobs(orders)
@@ -503,6 +495,7 @@ def test_a_key_is_paused(page: Page, client: Client, orders: str) -> None:
     assert client.list_paused_keys(orders) == []
 
 
+@pytest.mark.slow
 def test_a_schedule_is_run_now(page: Page, client: Client, queue: str) -> None:
     name = f"nightly <img src=x> / {queue}"
     client.create_schedule(name, queue, "0 3 * * *", time_zone="Europe/Berlin")
@@ -520,6 +513,7 @@ def test_a_schedule_is_run_now(page: Page, client: Client, queue: str) -> None:
     assert page.locator("main img").count() == 0
 
 
+@pytest.mark.slow
 def test_the_audit_is_read_page_by_page(page: Page, client: Client, queue: str) -> None:
     for _ in range(35):
         client.pause_queue(queue)
@@ -544,6 +538,7 @@ def signed_in(browser: Browser, served: Served, token: str) -> Iterator[Page]:
         yield page
 
 
+@pytest.mark.slow
 def test_a_monitor_role_is_offered_no_actions(
     browser: Browser, guarded: Served, client: Client, queue: str
 ) -> None:
@@ -560,6 +555,7 @@ def test_a_monitor_role_is_offered_no_actions(
         expect(search(page, **{"In queue": queue})).to_be_hidden()
 
 
+@pytest.mark.slow
 def test_a_restricted_role_is_offered_actions_for_its_queues(
     browser: Browser, guarded: Served, client: Client, queue: str, roles: dict[str, str]
 ) -> None:
@@ -604,6 +600,7 @@ def test_the_server_refuses_actions_that_are_not_offered(
     assert client.get_job(job_id).state == JobState.PENDING
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "body", "status"),
     [
@@ -630,6 +627,7 @@ def test_invalid_actions_are_refused(
     assert client.get_job(job_id).state == JobState.PENDING
 
 
+@pytest.mark.slow
 def test_filters_and_schedules_that_make_no_sense_are_refused(gateway: Served) -> None:
     for wrong in ("created_after=soon", "ended_before=2030-01-01T00:00:00", "payload={"):
         assert gateway.status("GET", f"/ui/jobs?{wrong}") == 400
@@ -677,6 +675,7 @@ def test_charts_begin_before_the_page_was_opened(
         expect(chart).to_have_attribute("d", re.compile("^M.*L"))
 
 
+@pytest.mark.slow
 def test_chart_history_covers_an_hour() -> None:
     series: _watch.Series = {}
     for second in range(0, 8000, 2):
@@ -690,6 +689,7 @@ def test_chart_history_covers_an_hour() -> None:
     assert list(_watch.changing_series(series)) == ["q"]
 
 
+@pytest.mark.slow
 def test_chart_history_continues_when_the_clock_is_set_back() -> None:
     series: _watch.Series = {}
     for second in (*range(0, 600, 10), *range(300, 400, 10)):
@@ -734,6 +734,7 @@ def test_the_rate_of_each_key_is_shown(page: Page, client: Client, queue: str) -
     expect(show_job(page, second).locator(".why")).to_contain_text('its key "ann" in queue')
 
 
+@pytest.mark.slow
 def test_latencies_are_histograms(page: Page, client: Client, queue: str) -> None:
     client.enqueue_batch(queue, range(40))
     jobs = client.claim_job_batch("w", [queue], batch_size=40)

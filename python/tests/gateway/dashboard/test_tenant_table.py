@@ -6,11 +6,10 @@ from playwright.sync_api import expect
 
 from pgbaton import JobReport
 
-pytestmark = pytest.mark.slow
-
 MARKUP = "<img src=x onerror=window.pwned=1>"
 
 
+@pytest.mark.slow
 def test_tenants_are_shown_in_pages(page, client, queue):
     client.set_tenant_mode(queue)
     names = [MARKUP, *(f"shop & {n:02}" for n in range(21))]

@@ -19,9 +19,6 @@ from starlette.routing import Mount
 
 from pgbaton import JobState, http
 
-pytestmark = pytest.mark.slow
-
-
 MARKUP = "<img src=x onerror=window.pwned=1>"
 
 
@@ -50,6 +47,7 @@ def ids_in(page, part):
     return page.locator(f"#key-{part} > li > .entry > a")
 
 
+@pytest.mark.slow
 def test_a_key_is_followed_and_repaired(page, client, fifo):
     key = f"a/b%2F#?{MARKUP}"
     made = client.enqueue_batch(fifo, [MARKUP] * 5, [key] * 5, job_type=MARKUP)
@@ -108,6 +106,7 @@ def test_a_key_without_order_lists_all_its_jobs(page, gateway, client, queue):
     expect(page.locator("#key .timeline li")).to_have_count(0)
 
 
+@pytest.mark.slow
 def test_a_thousand_dead_letters_are_four_causes(page, client, queue):
     errors = ["timeout after {} ms", "card ch_{}x declined", "no user{}@example.com", "<b>{}</b>"]
     client.enqueue_batch(queue, [errors[max(0, n % 10 - 6)].format(n) for n in range(1000)])
@@ -141,6 +140,7 @@ def test_all_blocked_keys_are_retried(page, client, orders):
     assert client.list_dead_jobs(orders) == []
 
 
+@pytest.mark.slow
 def test_the_job_list_opens_full_and_acts_on_a_selection(page, gateway, client, queue):
     failed = client.enqueue_job(queue, "Printer on FIRE")
     fail_with_payloads(client, queue)
@@ -190,6 +190,7 @@ def test_explanations_have_no_sql_or_timestamps(page, client, fifo):
     )
 
 
+@pytest.mark.slow
 def test_a_queue_shows_its_stored_history(page, gateway, gateway_dsn, client, orders):
     """The samples are older than the gateway."""
     with psycopg.connect(gateway_dsn) as conn:
@@ -223,6 +224,7 @@ def test_a_queue_shows_its_stored_history(page, gateway, gateway_dsn, client, or
     assert gateway.status("GET", "/ui/jobs?holds_key=maybe") == 400
 
 
+@pytest.mark.slow
 def test_a_monitor_sees_queue_and_key_without_settings(guarded, orders):
     monitor = guarded.of("eye")
     assert monitor.get(f"/ui/queues/{orders}/overview")["settings"] is None
@@ -273,6 +275,7 @@ def test_the_dashboard_works_under_a_proxy_prefix(browser, mounted, client, orde
         expect(row(page, "jobs", orders).first).to_be_visible()
 
 
+@pytest.mark.slow
 def test_home_shows_failing_attempts_and_their_most_common_error(page, client, queue):
     ids = client.enqueue_batch(queue, ["rare", MARKUP, MARKUP])
     for job in client.claim_job_batch("w", [queue]):
@@ -287,6 +290,7 @@ def test_home_shows_failing_attempts_and_their_most_common_error(page, client, q
     expect(line).to_have_count(0)
 
 
+@pytest.mark.slow
 def test_a_queue_shows_why_its_attempts_fail(page, client, queue):
     client.enqueue_job(queue)
     [job] = client.claim_job_batch("w", [queue])

@@ -6,6 +6,8 @@ import pytest
 from cost import measure
 from internals import pending_releases
 
+pytestmark = pytest.mark.slow
+
 CLAIM = "select pgbaton.claim_job_batch('w', '{q}')"
 
 
@@ -55,7 +57,6 @@ def test_keys_behind_an_open_import(db, open_session, sound, count, savepoints):
     sound()
 
 
-@pytest.mark.slow
 def test_a_small_import_does_not_wait_for_another_queues(db, open_session, sound):
     db.rows("select pgbaton.create_fifo_queue('q'), pgbaton.create_fifo_queue('other')")
     large, small = open_session(), open_session()
@@ -82,7 +83,6 @@ def test_an_import_that_commits_between_two_open_ones(db, open_session, sound):
     sound()
 
 
-@pytest.mark.slow
 def test_keys_whose_next_job_is_being_cancelled(db, open_session, sound):
     db.rows("select pgbaton.create_fifo_queue('q')")
     keys = [f"k {n}" for n in range(1001)]

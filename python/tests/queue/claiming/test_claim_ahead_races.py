@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 CLAIM = """
     select id, lease_token
     from pgbaton.report_and_claim('[]', 'w', batch_size => %s, claim_ahead => %s)

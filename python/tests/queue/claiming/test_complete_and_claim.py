@@ -8,6 +8,8 @@ import pytest
 from cost import measure
 from sessions import Clock, Session, Waiting
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 Sound = Callable[[], None]
 Rows = list[tuple[str, int, int]]
@@ -163,7 +165,6 @@ def test_an_older_snapshot_succeeds_or_fails_as_a_whole(
     assert second
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("size", [1, 10, 100])
 @pytest.mark.parametrize("policy", ["standard", "fifo"])
 def test_the_combined_call_reads_no_more_than_separate_calls(

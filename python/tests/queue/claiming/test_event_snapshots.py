@@ -2,7 +2,10 @@
 
 import pytest
 
-pytestmark = pytest.mark.parametrize("level", ["repeatable read", "serializable"])
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.parametrize("level", ["repeatable read", "serializable"]),
+]
 
 
 @pytest.mark.parametrize("policy", ["fifo", "singleton", "stately"])

@@ -10,6 +10,8 @@ import pytest
 from sessions import Clock, Session
 from workers import wait_until
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 SUBSCRIPTIONS = json.dumps([{"queue": q, "job_type": t} for q in "qr" for t in ("", "a", "b")])
 

@@ -2,6 +2,8 @@
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 CLAIM = """
     select count(*) from pgbaton.report_and_claim(
         '[]', %s, '[{"queue": "q", "min_jobs": 100, "max_wait": "1 hour"}]', batch_size => 10

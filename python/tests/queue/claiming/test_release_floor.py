@@ -7,6 +7,8 @@ from collections.abc import Callable
 import pytest
 from sessions import Clock, Session
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 Sound = Callable[[], None]
 

@@ -11,6 +11,8 @@ import pytest
 from internals import idle_workers
 from sessions import Clock, Session
 
+pytestmark = pytest.mark.slow
+
 Sound = Callable[[], None]
 
 MENDED = {

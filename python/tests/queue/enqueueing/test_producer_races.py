@@ -8,6 +8,8 @@ from collections.abc import Callable
 import pytest
 from sessions import Session
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 Sound = Callable[[], None]
 

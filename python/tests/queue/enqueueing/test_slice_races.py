@@ -2,6 +2,8 @@
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 A, B = (f"{n}" * 8 + "-0000-0000-0000-000000000000" for n in "12")
 COMMIT = (
     "select * from pgbaton.spark_commit('r', array[%s]::uuid[], 4, null, 'orders', true, %s, %s)"

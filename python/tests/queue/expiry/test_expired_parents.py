@@ -1,6 +1,9 @@
 """The parents of one child expire together at a linear cost, also before the first ANALYZE."""
 
+import pytest
 from cost import measure
+
+pytestmark = pytest.mark.slow
 
 PARENTS = 400
 

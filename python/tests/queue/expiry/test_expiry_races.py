@@ -3,6 +3,8 @@
 import pytest
 from calls import run_all, state
 
+pytestmark = pytest.mark.slow
+
 MAINTAIN = "select pgbaton.run_maintenance() -> 'deadlines_missed'"
 
 

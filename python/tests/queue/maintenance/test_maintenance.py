@@ -7,6 +7,8 @@ from collections.abc import Callable
 import pytest
 from sessions import Clock, Session
 
+pytestmark = pytest.mark.slow
+
 ONCE = "select pgbaton.run_maintenance(once_a_minute => true)"
 
 

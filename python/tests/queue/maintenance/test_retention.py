@@ -8,6 +8,8 @@ import pytest
 from load import wait_until
 from sessions import Clock, Session
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 Sound = Callable[[], None]
 

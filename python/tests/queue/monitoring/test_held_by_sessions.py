@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from sessions import Clock, Session
 
+pytestmark = pytest.mark.slow
+
 QUEUE_LIMIT = "set_queue_limits('q', max_running => 1)"
 TENANT_LIMIT = "set_tenant_limits('q', max_running => 5)"
 CLAIM = "claim_job_batch('other', '{q}', batch_size => 1)"

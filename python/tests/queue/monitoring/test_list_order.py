@@ -12,6 +12,8 @@ from typer.testing import CliRunner
 from pgbaton import Client, Worker, _assemble
 from pgbaton.cli import app
 
+pytestmark = pytest.mark.slow
+
 ENDED = ["completed", "failed", "given_up"]
 LAST_ID = str(2**63 - 1)
 
@@ -57,7 +59,6 @@ def key_show(dsn, queue, *options):
 
 
 @pytest.mark.parametrize("oldest_first", [False, True])
-@pytest.mark.slow
 def test_every_search_pages_by_time(conn, pool, oldest_first):
     dice = random.Random(7)  # noqa: S311
     client = pool[0]

@@ -8,6 +8,8 @@ import pytest
 from sessions import Clock, Session
 from workers import wait_until
 
+pytestmark = pytest.mark.slow
+
 ENQUEUE = "select pgbaton.enqueue_job('q', singleton_key => 'k')"
 
 

@@ -67,14 +67,13 @@ def clock(db: Session) -> Iterator[Clock]:
         yield clock
 
 
-pytestmark = pytest.mark.usefixtures("clock")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("clock")]
 
 
 def create(db: Session, policy: str = "standard") -> None:
     Scene(db, policy).create()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("call", "policy"),
     [

@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
+import pytest
 from sessions import Clock, Session
+
+pytestmark = pytest.mark.slow
 
 
 @contextmanager

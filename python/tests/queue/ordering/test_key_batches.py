@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 REPORT = "select state::text from pgbaton.report_and_claim(%s)"
 CANCEL = "select cancelled_job_ids from pgbaton.cancel_jobs(job_ids => %s::bigint[])"
 SNAPSHOTS = ["repeatable read", "serializable"]

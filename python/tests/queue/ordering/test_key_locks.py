@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 ENQUEUE = "select pgbaton.enqueue_job('q', singleton_key => %s)"
 BATCH = "select pgbaton.enqueue_batch('q', '{1,2,3}', %s)"
 MAINTAIN = "select pgbaton.run_maintenance()"

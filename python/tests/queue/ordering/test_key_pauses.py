@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from cost import measure
 
+pytestmark = pytest.mark.slow
+
 PAUSE = "select pgbaton.pause_key('q', %s)"
 RESUME = "select pgbaton.resume_key('q', %s)"
 CLAIM = "select pgbaton.claim_job_batch('w', '{q}')"

@@ -3,6 +3,8 @@
 import pytest
 from invariants import assert_sound
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("create", "change"),

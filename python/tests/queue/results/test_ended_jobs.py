@@ -8,6 +8,8 @@ import psycopg
 import pytest
 from psycopg.types.json import Jsonb
 
+pytestmark = pytest.mark.slow
+
 Conn = psycopg.Connection[Any]
 
 
@@ -103,7 +105,6 @@ def test_a_stream_from_now_omits_earlier_transactions(
     assert stream.read() == [ids[2]]
 
 
-@pytest.mark.slow
 def test_many_writers_and_a_reader_that_never_waits(
     dsn: str, conn: Conn, jobs: tuple[list[int], int]
 ) -> None:

@@ -14,6 +14,8 @@ from sessions import SECONDS, Session
 
 from pgbaton import AsyncClient, Client, JobState
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 WAIT = "select job_id, state from pgbaton.wait_for_outcomes(array[%s], '30 s')"
 

@@ -3,6 +3,8 @@
 import internals
 import pytest
 
+pytestmark = pytest.mark.slow
+
 CORRECT = "select pgbaton.retry_with_payload('q', %s, '\"good\"')"
 CLAIM = "select id, payload from pgbaton.claim_job_batch('w')"
 OLD_PAYLOADS = "select old_payload from pgbaton.payload_changes(%s)"

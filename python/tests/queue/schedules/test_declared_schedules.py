@@ -5,6 +5,8 @@ from datetime import timedelta
 import pytest
 from invariants import assert_sound
 
+pytestmark = pytest.mark.slow
+
 DECLARE = "select pgbaton.declare_schedule('s', 'q', '@every 10s', singleton_key => 'k')"
 COUNT = "select count(*) from pgbaton.jobs"
 

@@ -7,6 +7,8 @@ import pytest
 
 from pgbaton import Client, Worker, task
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def client(dsn):
@@ -74,7 +76,6 @@ def test_a_worker_warns_at_each_start(dsn, client, caplog):
         assert '"q/backup", "q/invoices" in the exclusive queue "q"' in caplog.text
 
 
-@pytest.mark.slow
 def test_the_command_warns(dsn, client):
     client.create_queue("q", policy="exclusive")
     client.create_schedule("a", "q", "@daily")

@@ -5,6 +5,8 @@ Claims and maintenance lock other rows of a queue too, and their transaction may
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 DROP = "select pgbaton.drop_queue('q', %s)"
 LANE = """
     select l.id from pgbaton.lane as l

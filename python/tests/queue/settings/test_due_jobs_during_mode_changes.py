@@ -6,6 +6,7 @@ MODE = "select pgbaton.set_fifo_mode('q', %s, true)"
 MAKE_DUE = "select pgbaton._make_due('-infinity', pgbaton._now(), 100)"
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.parametrize("enabled", [True, False]),
     pytest.mark.parametrize("key", ["k", None]),
 ]

@@ -10,6 +10,8 @@ from collections.abc import Callable
 import pytest
 from sessions import Clock, Session
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 
 WHERE = """

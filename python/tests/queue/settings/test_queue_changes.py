@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 COMPLETE = "select pgbaton.complete_job(%s, null, %s)"
 FAIL = "select pgbaton.fail_job(%s, 'no', %s)"
 

@@ -6,6 +6,8 @@ its transaction may enqueue.
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 DROP = "select pgbaton.drop_queue('q', true)"
 CHANGES = [DROP, "select pgbaton.set_fifo_mode('q', false, true)"]
 LEFT = """

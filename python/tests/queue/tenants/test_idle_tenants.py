@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterator
 import pytest
 from sessions import Clock, Session
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 REGISTERED = {"wait_reason": "idle", "registered": "true"}
 

@@ -6,6 +6,8 @@ import pytest
 from psycopg.errors import SerializationFailure
 from psycopg.types.json import Jsonb
 
+pytestmark = pytest.mark.slow
+
 LEVELS = ["repeatable read", "serializable"]
 CLAIMS = {
     "one queue": "select id from pgbaton.claim_job_batch('w', '{q}', '{job}')",

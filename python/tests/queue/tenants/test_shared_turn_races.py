@@ -9,6 +9,8 @@ from datetime import timedelta
 import pytest
 from sessions import Session
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 LEVELS = ["read committed", "repeatable read", "serializable"]
 CLAIM = (

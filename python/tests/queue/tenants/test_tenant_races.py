@@ -10,6 +10,8 @@ from psycopg.errors import SerializationFailure
 from psycopg.types.json import Jsonb
 from sessions import Session
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 LEVELS = ["read committed", "repeatable read", "serializable"]
 CLAIM = "select id from pgbaton.claim_job_batch('w', '{q}')"

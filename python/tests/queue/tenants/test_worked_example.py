@@ -4,6 +4,10 @@ import re
 from collections import Counter
 from pathlib import Path
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 README = Path(__file__).resolve().parents[4] / "functions/internal/tenants/README.md"
 TURNS = """
     select t.position, t.kind, string_agg(l.tenant || '/' || l.job_type, ', ' order by u.ordinal)

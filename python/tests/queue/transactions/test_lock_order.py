@@ -15,6 +15,8 @@ import pytest
 from internals import stored_jobs
 from sessions import Session, Waiting
 
+pytestmark = pytest.mark.slow
+
 Open = Callable[[], Session]
 Sound = Callable[[], None]
 A, B = (f"{n}" * 8 + "-0000-0000-0000-000000000000" for n in "12")
@@ -506,7 +508,6 @@ OF_SEVERAL = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ordered", [True, False])
 @pytest.mark.parametrize("call", OF_SEVERAL)
 def test_a_multi_job_call_on_a_moving_job_and_a_completion(

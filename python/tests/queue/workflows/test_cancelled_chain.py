@@ -4,6 +4,8 @@ import pytest
 
 from pgbaton import Client
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("idle", ["0 s", "1 s"])
 def test_a_claim_follows_a_cancellation_however_long_the_session_was_idle(db, clock, idle):

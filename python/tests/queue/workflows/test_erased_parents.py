@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 CLEANUP = "select pgbaton.cleanup_expired_jobs('1 microsecond')"
 DELETE = "select pgbaton.delete_jobs(job_ids => array[%s::bigint])"
 CHILD = "select pgbaton.enqueue_job('q', after => array[%s::bigint])"
