@@ -85,9 +85,6 @@ WORKLOADS = {
     "claim 10, complete_jobs": after_claim("plain", 10, COMPLETE_ALL),
     "claim 10, complete_jobs, keyed": after_claim("fifo", 10, COMPLETE_ALL),
     "claim 10, complete_claim": after_claim("plain", 10, "pgbaton.complete_claim(token)"),
-    "claim 10, complete_and_claim": after_claim(
-        "plain", 10, "pgbaton.complete_and_claim(ids, token, 'w', '{plain}')"
-    ),
     "claim 10, extend_leases": after_claim("plain", 10, "pgbaton.extend_leases(ids, token)"),
     "claim 1, fail_job": after_claim("retry", 1, "pgbaton.fail_job(ids[1], 'e', token)"),
     "claim 1, report_and_claim of a failure": after_claim(

@@ -11,12 +11,12 @@ from bench.server import Bench, Cost
 
 
 class Shape(NamedTuple):
-    """A backlog, and how it is claimed. A key_batch_size of None uses complete_and_claim."""
+    """A backlog, and how it is claimed."""
 
     jobs: int
     keys: int
     batch_size: int
-    key_batch_size: int | None
+    key_batch_size: int
 
 
 def fill(bench: Bench, database: str, shape: Shape) -> None:
@@ -36,19 +36,12 @@ def drain(bench: Bench, database: str, shape: Shape) -> None:
     done = 0
     with bench.connect(database) as conn:
         while rows or not done:
-            if shape.key_batch_size is None:
-                cursor = conn.execute(
-                    "select id, lease_token, payload from pgbaton.complete_and_claim("
-                    "%s::bigint[], %s, 'w', '{ordered}', batch_size => %s)",
-                    ([row[0] for row in rows], rows[0][1] if rows else None, shape.batch_size),
-                )
-            else:
-                outcomes = json.dumps([{"job_id": row[0], "lease_token": row[1]} for row in rows])
-                cursor = conn.execute(
-                    "select id, lease_token, payload from pgbaton.report_and_claim(%s, 'w', %s,"
-                    " batch_size => %s, key_batch_size => %s) where kind = 'claimed'",
-                    (outcomes, '[{"queue": "ordered"}]', shape.batch_size, shape.key_batch_size),
-                )
+            outcomes = json.dumps([{"job_id": row[0], "lease_token": row[1]} for row in rows])
+            cursor = conn.execute(
+                "select id, lease_token, payload from pgbaton.report_and_claim(%s, 'w', %s,"
+                " batch_size => %s, key_batch_size => %s) where kind = 'claimed'",
+                (outcomes, '[{"queue": "ordered"}]', shape.batch_size, shape.key_batch_size),
+            )
             rows = cursor.fetchall()
             done += len(rows)
             assert done, "nothing was claimable"
@@ -92,7 +85,7 @@ def run(bench: Bench) -> bool:
             "batches_of_10": Shape(keys, keys, 100, 10),
         },
         "key_batches_ten_jobs_a_key": {
-            "single": Shape(10 * keys, keys, 100, None),
+            "single": Shape(10 * keys, keys, 100, 1),
             "batches_of_10": Shape(10 * keys, keys, 100, 10),
         },
     }

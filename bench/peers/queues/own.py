@@ -69,10 +69,11 @@ class Pgbaton(Queue):
     def ack_and_claim(
         self, conn: Connection, queue: QueueName, consumer: Consumer, batch: int, last: Claim
     ) -> Claim:
+        tokens = [last.detail] * len(last.ids)
         rows = conn.execute(
-            "select verdict, id, payload, lease_token"
-            " from pgbaton.complete_and_claim(%s, %s, %s, %s, batch_size => %s)",
-            (array(last.ids), last.detail, consumer.name, [queue], batch),
+            "select kind, id, payload, lease_token from pgbaton.report_and_claim('[]', %s, %s,"
+            " batch_size => %s, completed_ids => %s, completed_tokens => %s) where kind <> 'next'",
+            (consumer.name, f'[{{"queue": "{queue}"}}]', batch, array(last.ids), array(tokens)),
         ).fetchall()
         assert {row[0] for row in rows} <= {"claimed"}, rows
         if not rows:
@@ -92,7 +93,7 @@ class PgbatonInOneCall(Pgbaton):
     """The same queue, whose consumers send the outcomes of a batch with the next claim."""
 
     name = "pgbaton, one call"
-    settings = "complete_and_claim"
+    settings = "report_and_claim"
     in_one_call = True
 
 

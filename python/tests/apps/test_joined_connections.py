@@ -501,7 +501,7 @@ def test_calls_with_mixed_rows(over, dsn, admin):
     ids = admin.enqueue_batch("fifo", [1, 2, 3], ["k"] * 3)
 
     async def work(client):
-        [job] = (await client.complete_and_claim([], None, "w")).jobs
+        [job] = (await client.report_and_claim([], "w")).jobs
         report = JobReport(job.id, job.lease_token, result=AWKWARD)
         answer = await client.report_and_claim([report], "w", key_batch_size=5)
         assert [one.state for one in answer.reported] == ["completed"]

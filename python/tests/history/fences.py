@@ -34,8 +34,6 @@ ENDINGS = {
     "complete_job with a result": f"select pgbaton.complete_job({ONE}, '1', {TOKEN})",
     "complete_jobs": f"select verdict from pgbaton.complete_jobs({ALL}, {TOKEN})",
     "complete_jobs with a gap": f"select verdict from pgbaton.complete_jobs({SOME}, {TOKEN})",
-    "complete_and_claim": f"select verdict from pgbaton.complete_and_claim({ALL}, {TOKEN}, 'w')"
-    " where verdict <> 'claimed'",
     "completed_ids": report(IDS),
     "completed_ids and a claim": report(f"worker_id => 'w', {IDS}"),
     "results and a claim": report(outcomes("'result', 1") + ", 'w'"),

@@ -236,13 +236,9 @@ class Worker:
             self.follow_a_busy_key()
         if self.dice.random() < 0.2 and not self.caller.is_over():
             self.take_announced_jobs()
-        rows = self.claim([], None)
+        rows = self.claim()
         if not rows:
             return False
-        while rows and self.dice.random() < 0.25 and not self.caller.is_over():
-            rows = self.claim([row[0] for row in rows], rows[0][4])
-        if not rows:
-            return True
         token = rows[0][4]
         ids = [row[0] for row in rows]
         if self.dice.random() < 0.1:
@@ -252,14 +248,11 @@ class Worker:
         self.finish(ids, token, is_draining=self.caller.is_over())
         return True
 
-    def claim(self, done: list[int], token: int | None) -> list[list[Any]]:
-        """Claims, and completes what is done in the same call."""
+    def claim(self) -> list[list[Any]]:
         queues = self.choose_queues()
         size = self.dice.choice([1, 3, 10, 40])
         lease = self.dice.choice([1.0, 3.0])
         args = {"queues": queues, "size": size}
-        if token is not None:
-            return self.caller.complete_and_claim(self.name, done, token, lease, args)
         job_types, tags = None, []
         if has_tenants(self.caller) and self.dice.random() < 0.4:
             job_types = self.dice.sample(JOB_TYPES, 2)

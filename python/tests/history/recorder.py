@@ -79,27 +79,6 @@ class Caller:
             self.recorder.answered(number, rows)
         return rows
 
-    def complete_and_claim(
-        self, worker: str, done: list[int], token: int, lease: float, args: dict[str, Any]
-    ) -> list[list[Any]]:
-        """One call, written down as the two that it stands for; returns the rows of the second."""
-        self._connected()
-        completes = self.recorder.made("complete_jobs", {"jobs": done, "token": token}, self.tx)
-        claims = self.recorder.made("claim_job_batch", args, self.tx)
-        rows = self._made(
-            [completes, claims],
-            "select verdict, id, queue, singleton_key, attempt, lease_token,"
-            " extract(epoch from lease_until)::float8"
-            " from pgbaton.complete_and_claim(%s, %s, %s, %s, batch_size => %s,"
-            " lease => make_interval(secs => %s))",
-            [done, token, worker, args["queues"], args["size"], lease],
-        )
-        refused = {row[1]: row[0] for row in rows if row[0] != "claimed"}
-        claimed = [row[1:] for row in rows if row[0] == "claimed"]
-        self.recorder.answered(completes, [[job, refused.get(job, "ok")] for job in done])
-        self.recorder.answered(claims, claimed)
-        return claimed
-
     def claim_announced(self, lease, args):
         """Registers, and claims from the lanes of its job types as if they had been announced."""
         self._connected()

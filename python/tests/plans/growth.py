@@ -104,7 +104,6 @@ LISTS = {
     },
     "claimed": {
         "claimed_jobs": "claimed_jobs(<token>)",
-        "complete_and_claim": "complete_and_claim(<ids>, <token>, 'w', '{empty}')",
         "complete_claim": "complete_claim(<token>)",
         "complete_jobs": f"complete_jobs(<ids>, <token>, {TEXTS}::jsonb[])",
         "extend_leases": "extend_leases(<ids>, <token>)",

@@ -25,6 +25,12 @@ CLAIM = (
     "'w', {queues}, batch_size => {size}{more});"
     " assert cardinality(v_ids) = {jobs}, 'claimed ' || v_ids::text"
 )
+REPORT_AND_CLAIM = (
+    "select array_agg(id), max(lease_token) into v_ids, v_token from pgbaton.report_and_claim("
+    """'[]', 'w', '[{{"queue": "q"}}]', batch_size => {jobs}, completed_ids => v_ids,"""
+    " completed_tokens => array(select v_token from unnest(v_ids))) where kind = 'claimed';"
+    " assert cardinality(v_ids) = {jobs}, 'claimed ' || v_ids::text"
+)
 
 
 def claim(jobs: int = 1, queues: str = "'{q}'", more: str = "", size: int = 0) -> str:
@@ -32,10 +38,9 @@ def claim(jobs: int = 1, queues: str = "'{q}'", more: str = "", size: int = 0) -
     return CLAIM.format(queues=queues, size=size or jobs, more=more, jobs=jobs)
 
 
-def complete_and_claim(jobs: int = 1) -> str:
+def report_and_claim(jobs: int = 1) -> str:
     """Of the last batch and of the next; the first time there is no last one."""
-    last = "complete_and_claim(coalesce(v_ids, '{}'), v_token, 'w'"
-    return claim(jobs).replace("claim_job_batch('w'", last)
+    return REPORT_AND_CLAIM.format(jobs=jobs)
 
 
 def batch(jobs: int, keys: str = "null") -> str:
@@ -92,15 +97,15 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         [f"if n % 64 = 1 then {batch(640)}; end if; |", claim(10), COMPLETE_ALL],
         10,
     ),
-    "completed and claimed in one call": (STANDARD, [PLAIN, complete_and_claim()], 1),
+    "completed and claimed in one call": (STANDARD, [PLAIN, report_and_claim()], 1),
     "completed and claimed in one call, a hundred": (
         STANDARD,
-        [batch(100), complete_and_claim(100)],
+        [batch(100), report_and_claim(100)],
         100,
     ),
     "completed and claimed in one call, many keys": (
         FIFO,
-        [batch(10, KEYS), complete_and_claim(10)],
+        [batch(10, KEYS), report_and_claim(10)],
         10,
     ),
     "key batches": (
@@ -120,7 +125,7 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
     "many keys, under REPEATABLE READ": (FIFO, [batch(10, KEYS), claim(10), COMPLETE_ALL], 10),
     "completed and claimed in one call, under SERIALIZABLE": (
         FIFO,
-        [batch(10, KEYS), complete_and_claim(10)],
+        [batch(10, KEYS), report_and_claim(10)],
         10,
     ),
     "many keys, claimed after another write, under REPEATABLE READ": (

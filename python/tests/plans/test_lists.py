@@ -13,7 +13,6 @@ import pytest
 from test_bounds import Cost, Counter
 
 CLAIMED = {
-    "complete_and_claim": "select pgbaton.complete_and_claim(%(ids)s, %(token)s, 'w', '{empty}')",
     "complete_jobs": "select pgbaton.complete_jobs(%(ids)s, lease_token => %(token)s)",
     "extend_leases": "select pgbaton.extend_leases(%(ids)s, %(token)s)",
     "fail_jobs": "select pgbaton.fail_jobs(%(ids)s, array_fill('no'::text, array[%(jobs)s]), %(token)s)",  # noqa: E501

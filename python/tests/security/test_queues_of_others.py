@@ -20,8 +20,6 @@ CALLS = {
     "complete_job": "select pgbaton.complete_job(%(job)s, null, %(token)s)",
     "complete_job without a token": "select pgbaton.complete_job(%(job)s)",
     "complete_jobs": "select verdict from pgbaton.complete_jobs(array[%(job)s], %(token)s)",
-    "complete_and_claim": "select verdict, queue from pgbaton.complete_and_claim("
-    "array[%(job)s], %(token)s, 'mine')",
     "report_and_claim": "select verdict, state, queue from pgbaton.report_and_claim("
     "jsonb_build_array(jsonb_build_object('job_id', %(job)s, 'lease_token', %(token)s"
     ")), 'mine', key_batch_size => 3) where kind <> 'next'",

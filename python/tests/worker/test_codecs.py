@@ -27,6 +27,7 @@ from pgbaton import (
     Worker,
     task,
 )
+from pgbaton.models import JobReport
 from pgbaton.testing import run_jobs
 
 pytestmark = pytest.mark.slow
@@ -108,7 +109,7 @@ def test_every_result_of_a_client_is_encoded(client: Client, encoding: Client) -
     ids, token = [job.id for job in jobs], jobs[0].lease_token
     encoding.complete_job(ids[0], parcel, token)
     encoding.complete_jobs(iter(ids[1:3]), token, [parcel, None])
-    encoding.complete_and_claim(ids[3:], token, "w", results=[parcel])
+    encoding.report_and_claim([JobReport(ids[3], token, result=parcel)])
     assert [client.get_job(job_id).result for job_id in ids] == [stored, stored, None, stored]
 
 

@@ -21,8 +21,9 @@ CALLS = {
     "complete_job": "select pgbaton.complete_job(%(job)s, '1', %(token)s)",
     "complete_jobs": "select verdict from pgbaton.complete_jobs("
     "array[%(job)s], %(token)s, array['1'::jsonb])",
-    "complete_and_claim": "select coalesce(max(verdict), 'ok') from pgbaton.complete_and_claim("
-    "array[%(job)s], %(token)s, 'w', job_types => '{none}', results => array['1'::jsonb])",
+    "report_and_claim": "select verdict from pgbaton.report_and_claim(jsonb_build_array("
+    "jsonb_build_object('job_id', %(job)s, 'lease_token', %(token)s::bigint, 'result', 1)),"
+    """ 'w', '[{"job_type": "none"}]') where kind = 'reported'""",
     "complete_claim": "select pgbaton.complete_claim(%(token)s)",
     "fail_job": "select pgbaton.fail_job(%(job)s, 'no', %(token)s)",
     "fail_jobs": "select verdict from pgbaton.fail_jobs(array[%(job)s], array['no'], %(token)s)",
@@ -31,7 +32,14 @@ CALLS = {
     "stop_job_with_retry": "select pgbaton.stop_job_with_retry(%(job)s, 'no', %(token)s)",
     "acknowledge_cancellation": "select pgbaton.acknowledge_cancellation(%(job)s, true, %(token)s)",
 }
-NEEDS_A_TOKEN = ("start_jobs", "report_progress", "extend_leases", "complete_claim", "release_jobs")
+NEEDS_A_TOKEN = (
+    "start_jobs",
+    "report_progress",
+    "extend_leases",
+    "complete_claim",
+    "release_jobs",
+    "report_and_claim",
+)
 
 
 def everything(db: Session) -> list[list[tuple[object, ...]]]:

@@ -371,16 +371,16 @@ def test_a_freed_slot_wakes_a_worker(
 
 @pytest.mark.parametrize("policy", POLICIES)
 @pytest.mark.parametrize(
-    ("queues", "job_types", "expected"),
-    [("q", None, 0), ("other", None, 2), ("q", ["none"], 2), ("not there", None, 2)],
-    ids=["takes the place", "of another queue", "finds none", "fails"],
+    ("queue", "job_type", "expected"),
+    [("q", None, 0), ("other", None, 2), ("q", "none", 2), ("not there", None, 2)],
+    ids=["takes the place", "of another queue", "finds none", "skips its queue"],
 )
-def test_complete_and_claim_wakes_others_only_for_a_spare_slot(
+def test_report_and_claim_wakes_others_only_for_a_spare_slot(
     db: Session,
     open_session: Open,
     policy: str,
-    queues: str,
-    job_types: list[str] | None,
+    queue: str,
+    job_type: str | None,
     expected: int,
 ) -> None:
     create(db, policy, "max_running => 1")
@@ -389,11 +389,14 @@ def test_complete_and_claim_wakes_others_only_for_a_spare_slot(
     [(job, token)] = db.claim("q", 1).items()
     sleepers = asleep(open_session, 8)
     next_jobs = db.rows(
-        "select verdict from pgbaton.complete_and_claim(array[%s::bigint], %s, 'w', array[%s], %s)",
+        "select kind from pgbaton.report_and_claim('[]', 'w',"
+        " jsonb_build_array(jsonb_build_object('queue', %s::text, 'job_type', %s::text)),"
+        " completed_ids => array[%s::bigint], completed_tokens => array[%s::bigint])"
+        " where kind in ('claimed', 'refused')",
+        queue,
+        job_type,
         job,
         token,
-        queues,
-        job_types,
     )
     assert next_jobs == [("claimed",)] * (expected == 0)
     assert woken(sleepers) == expected

@@ -220,7 +220,8 @@ WAYS = {
             "jsonb_build_object('job_id', %(job)s, 'lease_token', %(token)s)))", TWO, BATON),
         Way("complete_claim(%(token)s)", TWO, BATON),
         # It claims jobs of a type that there is none of, so that what it passes on is for others.
-        Way("complete_and_claim(array[%(job)s], %(token)s, 'other', job_types => '{none}')",
+        Way("""report_and_claim('[]', 'other', '[{"job_type": "none"}]',"""
+            " completed_ids => array[%(job)s], completed_tokens => array[%(token)s])",
             TWO, BATON),
         Way("complete_job(%(job)s, '{}', %(token)s)", Scene.run_one_before_a_child),
         # It stores nothing if the other producer has given the key a next job.

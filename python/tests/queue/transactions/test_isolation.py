@@ -82,7 +82,10 @@ CALLS: dict[str, Callable[[Scene, Session], object]] = {
     "claim": lambda s, caller: caller.claim("q"),
     "complete": lambda s, caller: caller.complete({s.mine: s.token}),
     "complete and claim": lambda s, caller: caller.rows(
-        "select * from pgbaton.complete_and_claim(array[%s], %s, 'other', '{q}')", s.mine, s.token
+        """select * from pgbaton.report_and_claim('[]', 'other', '[{"queue": "q"}]',"""
+        " completed_ids => array[%s], completed_tokens => array[%s])",
+        s.mine,
+        s.token,
     ),
     "complete both": lambda s, caller: caller.one("select pgbaton.complete_claim(%s)", s.token),
     "enqueue": lambda s, caller: caller.enqueue("q", s.key),
@@ -216,9 +219,12 @@ def test_a_baton_that_waited_for_its_producer_is_passed_on_by_any_claim(
     assert worker.claim("q") == {}
     producer.commit()
     if is_busy:  # with outcomes of the batch before
-        query = "select verdict, id from pgbaton.complete_and_claim(%s, %s, 'w', '{q}')"
+        query = (
+            """select kind, id from pgbaton.report_and_claim('[]', 'w', '[{"queue": "q"}]',"""
+            " completed_ids => %s, completed_tokens => %s) where kind <> 'next'"
+        )
         [(done, token)] = busy.items()
-        assert worker.rows(query, [done], token) == [("claimed", job)]
+        assert worker.rows(query, [done], [token]) == [("claimed", job)]
     else:
         assert list(worker.claim("q")) == [job]
     sound()

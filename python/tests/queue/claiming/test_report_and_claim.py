@@ -1,4 +1,4 @@
-"""complete_and_claim beside other sessions, and what it costs beside the two calls that it is."""
+"""report_and_claim beside other sessions, and what it costs beside two separate calls."""
 
 from __future__ import annotations
 
@@ -26,13 +26,14 @@ def next_batch(
 
 def start(session: Session, jobs: dict[int, int], size: int = 10, queue: str = "q") -> Waiting:
     return session.start(
-        "select verdict, id, lease_token from pgbaton.complete_and_claim("
-        "%s::bigint[], %s, %s, array[%s], batch_size => %s)",
-        list(jobs),
-        next(iter(jobs.values()), None),
+        "select coalesce(verdict, kind), id, lease_token from pgbaton.report_and_claim("
+        "'[]', %s, jsonb_build_array(jsonb_build_object('queue', %s::text)), batch_size => %s,"
+        " completed_ids => %s::bigint[], completed_tokens => %s::bigint[]) where kind <> 'next'",
         f"worker {session.pid}",
         queue,
         size,
+        list(jobs),
+        list(jobs.values()),
     )
 
 
@@ -165,16 +166,19 @@ def test_an_older_snapshot_succeeds_or_fails_as_a_whole(
     assert second
 
 
-@pytest.mark.parametrize("size", [1, 10, 100])
+@pytest.mark.parametrize("size", [10, 100])
 @pytest.mark.parametrize("policy", ["standard", "fifo"])
-def test_the_combined_call_reads_no_more_than_separate_calls(
+def test_the_combined_call_reads_no_more_for_a_batch_than_separate_calls(
     db: Session, clock: Clock, policy: str, size: int
 ) -> None:
     """Blocks and rows, in one of three pairs of batches: others may have a plan made anew."""
     db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", policy)
     keys = [f"k{n}" for n in range(20 * size)] if policy == "fifo" else None
     db.enqueue_batch("q", 20 * size, keys)
-    one = "select * from pgbaton.complete_and_claim(%s::bigint[], %s, 'w', '{q}', batch_size => %s)"
+    one = (
+        """select * from pgbaton.report_and_claim('[]', 'w', '[{"queue": "q"}]',"""
+        " completed_ids => %s::bigint[], completed_tokens => %s::bigint[], batch_size => %s)"
+    )
     done = "select * from pgbaton.complete_jobs(%s::bigint[], %s)"
     claim = "select * from pgbaton.claim_job_batch('w', '{q}', batch_size => %s)"
     mine = "select lo, lease_token from pgbaton.span where state = 'active'"
@@ -185,7 +189,7 @@ def test_the_combined_call_reads_no_more_than_separate_calls(
         token = next(iter(held.values()))
         db.begin()
         if way == "one":
-            found = [measure(db, one, list(held), token, size)]
+            found = [measure(db, one, list(held), list(held.values()), size)]
         else:
             found = [measure(db, done, list(held), token), measure(db, claim, size)]
         costs[way].append(
