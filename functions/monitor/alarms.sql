@@ -1,8 +1,13 @@
--- The harm of which someone should be told now: one row for each queue (null: the database) and kind of the findings
--- that are an alert. It skips their explanations, and reads the rest of what findings reads.
+-- The harm of which someone should be told now: one row for each queue and kind of the findings that are an alert. It
+-- skips their explanations, and reads the rest of what findings reads.
 -- harm: waiting (due jobs wait too long), failing (most attempts fail or are lost), blocking (one job keeps blocking
 -- others or killing workers), undone (jobs end, or are not enqueued, without their work done) or database.
--- since: when it began, if that is known. A queue-restricted role gets the alarms of its queues. Raises PB009.
+-- queue: null for the database.
+-- kind: that of the finding which explains it.
+-- since: when it began, if that is known.
+-- A queue-restricted role gets the alarms of its queues.
+-- May be null: queue, since.
+-- Raises PB009.
 create or replace function pgbaton.alarms()
 returns table (queue text, harm text, kind text, since timestamptz)
 language plpgsql stable security definer

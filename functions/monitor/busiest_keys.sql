@@ -1,6 +1,6 @@
--- The keys of a queue with the most waiting jobs, up to max_rows (at most 100). Reads a sample of about 500 pages to
--- choose them, so in a large backlog it can miss a key with a small share, and counts of 1,000 or more are estimates.
--- fifo_stats is exact and reads all live jobs. Raises PB001, PB009, 22004 or 22023.
+-- The keys of a queue with the most waiting jobs, the largest backlog first, up to max_rows (at most 100). Reads a
+-- sample of about 500 pages to choose them, so in a large backlog it can miss a key with a small share, and counts of
+-- 1,000 or more are estimates. fifo_stats is exact and reads all live jobs. Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.busiest_keys(queue text, max_rows integer default 10)
 returns setof pgbaton.key_backlog
 language plpgsql stable security definer

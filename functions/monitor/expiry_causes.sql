@@ -1,6 +1,7 @@
 -- The jobs of each queue (or the named one) that expired after an attempt in the last day, grouped by cause as in
 -- failure_causes, the most frequent first. last_error is that of last_job_id; null if it only snoozed, or is deleted.
--- Reads the latest max_jobs (up to 1,000,000) of each queue. Raises PB001, PB009 or 22023.
+-- max_jobs: it reads this many of the latest of each queue, up to 1,000,000.
+-- Raises PB001, PB009 or 22023.
 create or replace function pgbaton.expiry_causes(queue text default null, max_jobs integer default 1000)
 returns setof pgbaton.expiry_cause
 language plpgsql stable security definer

@@ -1,5 +1,6 @@
--- How many jobs of each queue (or the named one) missed their deadline. expired: since the queue was created, whatever
--- its retention. last_day: in the last 24 to 25 hours. job_totals counts the same jobs as unscheduled or stopped.
+-- How many jobs of each queue (or the named one) missed their deadline, ordered by name. job_totals counts the same
+-- jobs as unscheduled or stopped.
+-- expired: since the queue was created, whatever its retention. last_day: in the last 24 to 25 hours.
 -- Raises PB001 or PB009.
 create or replace function pgbaton.expiry_stats(queue text default null)
 returns setof pgbaton.expiry_stat

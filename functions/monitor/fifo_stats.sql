@@ -1,6 +1,7 @@
 -- One row for each key of the FIFO queues (or of the named one): its number of jobs, the job that holds it, that job's
--- retries, and how long it has blocked the others (null if it does not). Reads all live jobs with keys; live_stats
--- counts by queue, and blocked_keys lists only blocked keys. Raises PB001.
+-- retries, and how long it has blocked the others (null if it does not). Ordered by queue, and then the largest backlog
+-- first. Reads all live jobs with keys; live_stats counts by queue, and blocked_keys lists only blocked keys. Raises
+-- PB001.
 create or replace function pgbaton.fifo_stats(queue text default null)
 returns setof pgbaton.fifo_stat
 language plpgsql stable security definer

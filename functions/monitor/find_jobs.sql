@@ -16,8 +16,11 @@
 -- With created_after, created_before or ended_before, a call also reads each live span. Ordering by time reads one job
 -- in 32 among the next 12,288 ids, and those of them that were enqueued between the jobs of the page. It looks up to
 -- 250,000 ids far in an upgraded database, and in a list that was continued from a job id.
--- next_after: pass it as after to continue; null when there are no more. Except among dead letters, a job id as after
--- continues from that job's place in the list. If the job was deleted, earlier jobs can be repeated.
+-- next_after: pass it as after to continue; null when there are no more.
+-- after: next_after of the previous call, with the same filter; null for the first call. Except among dead letters, a
+-- job id continues from that job's place in the list. If the job was deleted, earlier jobs can be repeated.
+-- oldest_first: whether the oldest job comes first, instead of the newest.
+-- May be null: next_after.
 -- Raises PB001, 22007 or 22023.
 create or replace function pgbaton.find_jobs(
     filter jsonb default '{}', max_rows integer default 50, after text default null, oldest_first boolean default false,

@@ -1,5 +1,6 @@
 -- Counts of the live and finished jobs that have all of the tags ({} for all jobs). Reads all live jobs and the
--- retained history; live_stats and job_totals read less, and count by queue. Raises 2202E, 22004 or 22023.
+-- retained history; live_stats and job_totals read less, and count by queue. Raises 2202E, 22004, or 22023 for a tag
+-- that is empty or above 255 bytes.
 create or replace function pgbaton.get_job_stats(tags text[] default '{}')
 returns pgbaton.job_stats
 language plpgsql stable security definer

@@ -2,6 +2,7 @@
 -- that wait behind it, in key order. Reads at most 10,000 rows to count them, so a waiting_count of 10,000 or more is a
 -- lower bound. An unknown key has no holder and no waiting jobs, and neither has a key of a policy that does not order
 -- jobs. list_jobs returns the rows for these ids, and find_jobs finds the finished jobs of a key.
+-- max_rows: the most ids of waiting jobs to return.
 -- Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.get_key(queue text, singleton_key text, max_rows integer default 50)
 returns pgbaton.key_info

@@ -1,6 +1,8 @@
 -- One row that says whether a queue has tenants, until when a worker has paused the whole queue, and which limits apply
 -- to tenants without their own. Producers and workers may call it too.
+-- paused_until: the end of a pause that a handler has put on the whole queue.
 -- ignores_tenants: a tag "tenant:NAME" deserves a warning, since set_tenant_mode was never called for the queue.
+-- May be null: paused_until, max_running, rate_count, rate_interval.
 -- Raises PB001, PB009 (the caller may not enqueue into, work on or monitor the queue) or 22004.
 create or replace function pgbaton.get_tenant_mode(queue text)
 returns table (

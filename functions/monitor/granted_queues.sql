@@ -1,6 +1,7 @@
--- The queues on which the caller may enqueue, work, operate or monitor. This is every queue, unless grant_queue has
--- restricted one of the caller's roles, or any queue-restricted role exists and the caller is not a member of the role
--- that the action needs.
+-- The queues on which the caller may enqueue, work, operate or monitor, ordered by name. This is every queue, unless
+-- grant_queue has restricted one of the caller's roles, or any queue-restricted role exists and the caller is not a
+-- member of the role that the action needs.
+-- action: enqueue, work, operate or monitor.
 -- Raises 22023 for an unknown action.
 create or replace function pgbaton.granted_queues(action text default 'monitor')
 returns setof text

@@ -1,4 +1,5 @@
 -- The deadlines of these live or finished jobs, in the given order. Jobs without one, and unknown jobs, are left out.
+-- expires_at: the time from which no attempt of the job starts.
 -- Raises 22004 or 2202E.
 create or replace function pgbaton.job_deadlines(job_ids bigint[])
 returns table (id bigint, expires_at timestamptz)

@@ -1,5 +1,6 @@
 -- The jobs that a job waits or waited for, then the jobs that wait or waited for it, up to max_rows (at most 10,000) of
 -- each. The other job's queue and state are null if you cannot access its queue.
+-- max_rows: the most rows in each direction.
 -- Raises PB002 (no such job), 22004 or 22023.
 create or replace function pgbaton.job_dependencies(job_id bigint, max_rows integer default 100)
 returns setof pgbaton.job_dependency

@@ -1,6 +1,6 @@
--- The outcomes of those of these jobs that have finished, in the given order; waiting and running jobs have no row. A
--- dead letter counts as finished, with the state failed, until an operator retries it. The state is null for a job that
--- does not exist, was never committed, is past retention, or is in a queue that you cannot access.
+-- The outcomes of those of these jobs that have finished, each once and in the given order; waiting and running jobs
+-- have no row. A dead letter counts as finished, with the state failed, until an operator retries it. The state is null
+-- for a job that does not exist, was never committed, is past retention, or is in a queue that you cannot access.
 -- Raises 22004 (a null id) or 2202E.
 create or replace function pgbaton.job_outcomes(job_ids bigint[])
 returns setof pgbaton.job_outcome

@@ -1,11 +1,11 @@
--- Cumulative totals for each queue (or the named one): enqueued jobs, finished jobs by state, failed attempts, lost
--- leases, and histograms of run time, time until claimed, and how long failing jobs blocked their keys.
+-- Cumulative totals for each queue (or the named one), ordered by name: enqueued jobs, finished jobs by state, failed
+-- attempts, lost leases, and histograms of run time, time until claimed, and how long failing jobs blocked their keys.
 --
 -- The totals never decrease, so they suit monitoring counters. They are computed from the retained history, and miss
 -- jobs that retention or delete_jobs removed before they were counted. Only lease_losses is counted immediately and is
 -- always current.
 -- max_age: how stale the result may be. A recount reads the live jobs and those that finished since half an hour before
--- the previous count. Recounting takes at most 5% of the time.
+-- the previous count. Recounting takes at most 5% of the time, so with a large history the result may be older.
 -- Raises PB001, 22004 or 22023.
 create or replace function pgbaton.job_totals(queue text default null, max_age interval default '1 minute')
 returns setof pgbaton.job_total

@@ -1,8 +1,11 @@
 -- Figures for each job type of all queues (or the named one), the busiest first, up to max_rows (at most 10,000).
--- They cover the last period, and the columns earlier_* cover one of the same length that ended earlier_by ago (null:
--- just before it). backlog (ready, behind their key or waiting for a retry), running and last_enqueued_at are as of the
--- period's end. The means are of completed jobs: from being due to the last claim, and from then to the end.
--- lost_leases: attempts that were taken from their worker. Jobs that retention has deleted do not count.
+-- They cover the last period, and the columns earlier_* cover one of the same length in the past. backlog (ready,
+-- behind their key or waiting for a retry), running and last_enqueued_at are as of the period's end. The means are of
+-- completed jobs: from being due to the last claim, and from then to the end.
+-- Jobs that retention has deleted do not count.
+-- period: the length of both periods.
+-- earlier_by: how long ago the earlier period ended; null for just before the last one.
+-- lost_leases: attempts that were taken from their worker.
 -- scheduled: the jobs that now wait for their start time or their parents.
 -- Reads the lanes, the leased jobs, and a bounded sample of the others. is_sampled: the row has estimates.
 -- Raises PB001, PB009 or 22023.

@@ -1,5 +1,7 @@
--- The values stored under key paths that start with the prefix, ordered by path; {} lists all. For each path, returns
--- the latest value among the queues that the caller may monitor. Raises 22004 or 2202E.
+-- The values stored under key paths that start with the prefix, ordered by path. For each path, returns the latest
+-- value among the queues that the caller may monitor.
+-- prefix: the first parts of the paths; an empty one lists all.
+-- Raises 22004 or 2202E.
 create or replace function pgbaton.kv_list(prefix text[])
 returns setof pgbaton.kv_entry
 language plpgsql stable security definer

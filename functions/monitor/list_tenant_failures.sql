@@ -1,8 +1,11 @@
--- The jobs in trouble of each tenant that list_tenants returns for the same arguments, in the same order. retrying:
--- jobs that have used an attempt and wait for another. failed: dead letters. snoozed: jobs that wait for a snooze.
+-- The jobs in trouble of each tenant that list_tenants returns for the same arguments, in the same order. The
+-- parameters are as in list_tenants.
+-- retrying: jobs that have used an attempt and wait for another. failed: dead letters. snoozed: jobs that wait for a
+-- snooze.
 -- lower_bounds: the names of the columns for which counting stopped early. There may be more such jobs, also if the
--- count is 0. It reads up to 50,000 claimable rows of a tenant, fewer in a page of more than 4 and, of the queue, up to
--- 50,000 dead letters and as many delayed rows in each state.
+-- count is 0.
+-- It reads up to 50,000 claimable rows of a tenant, fewer in a page of more than 4 and, of the queue, up to 50,000 dead
+-- letters and as many delayed rows in each state.
 -- Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.list_tenant_failures(
     queue text, after text default null, max_rows integer default 100, tenant text default null

@@ -1,10 +1,15 @@
 -- The tenants of a queue that have or recently had jobs, or have limits of their own or a pause, by name in byte order.
--- after: the last name of the previous page. max_rows: 1 to 1000. tenant: only this one.
+-- after: the last name of the previous page. max_rows: the most rows to return, 1 to 1000. tenant: only this one; null
+-- for all.
 --
 -- backlog: its jobs that are claimable, or wait for their key, a time or another job. ready: the claimable ones, also
--- while it is paused. is_lower_bound: counting stopped early. It reads up to 10,000 claimable rows of a tenant, fewer
--- in a page of more than 20, and 50,000 other rows of the queue. The limits are those in force.
--- held_by: pause, max_running or rate if no job of it may start now. next_start_at: when a pause or rate allows one.
+-- while it is paused. running: its leased jobs. is_lower_bound: counting stopped early, so backlog and ready may be
+-- higher.
+-- It reads up to 10,000 claimable rows of a tenant, fewer in a page of more than 20, and 50,000 other rows of the
+-- queue. The limits are those in force.
+-- held_by: pause, max_running or rate if no job of it may start now, and otherwise null. next_start_at: when a pause or
+-- rate allows one.
+-- May be null: max_running, rate_count, rate_interval, paused_until, held_by, next_start_at.
 -- Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.list_tenants(
     queue text, after text default null, max_rows integer default 100, tenant text default null

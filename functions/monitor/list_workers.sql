@@ -1,11 +1,13 @@
--- Workers that sent a heartbeat in the last day, are idle or hold jobs, and how many jobs each holds. A
--- queue-restricted role sees the workers that hold jobs of its queues or are restricted to them. A name appears once
--- for each set of granted queues. asleep_at: since when the worker has been waiting for a notification. silent_for: the
--- time since its last heartbeat, by the server's clock. queues: those whose jobs it holds or waits for. is_silent:
--- its last heartbeat is over two minutes old; health warns if such a worker holds jobs. Reads all leased jobs.
--- subscribed_queues, subscribed_job_types: the pairs that its heartbeats name, so also those that a busy worker
--- handles. A null element stands for all.
--- queue: only workers that hold its jobs, are idle and wait for them, or are restricted to it. Raises PB001 or PB009.
+-- Workers that sent a heartbeat in the last day, are idle or hold jobs, and how many jobs each holds, ordered by name.
+-- A queue-restricted role sees the workers that hold jobs of its queues or are restricted to them. A name appears once
+-- for each set of granted queues. asleep_at: since when the worker has been waiting for a notification; null if it is
+-- not. silent_for: the time since its last heartbeat, by the server's clock. queues: those whose jobs it holds or waits
+-- for. is_silent: its last heartbeat is over two minutes old; health warns if such a worker holds jobs.
+-- Reads all leased jobs.
+-- subscribed_queues, subscribed_job_types: parallel arrays with the pairs that its heartbeats name, so also those that
+-- a busy worker handles. A null element stands for all.
+-- queue: only workers that hold its jobs, are idle and wait for them, or are restricted to it; null for all. Raises
+-- PB001 or PB009.
 create or replace function pgbaton.list_workers(queue text default null)
 returns setof pgbaton.worker_info
 language plpgsql stable security definer

@@ -1,9 +1,9 @@
--- One row for each queue (or the named one): live jobs by state, the age of the next job and, for FIFO queues, the
--- number of blocked keys, the longest block and the highest retry count. Reads only live jobs, so unlike queue_stats
--- its cost does not grow with history. The age leaves out jobs under a timed pause.
--- most: caps each count in each queue, and the rows read for it, at 1 to 1,000,000. A count that reaches the cap is a
--- lower bound. So are pending, retrying and recovered if their sum reaches it, and blocked_keys if dlq or retrying
--- does. max_retry_count covers only the jobs that were read. Leased jobs are always counted in full.
+-- One row for each queue (or the named one), ordered by name: live jobs by state, the age of the next job and, for FIFO
+-- queues, the number of blocked keys, the longest block and the highest retry count. Reads only live jobs, so unlike
+-- queue_stats its cost does not grow with history. The age leaves out jobs under a timed pause.
+-- most: caps each count in each queue, and the rows read for it, at 1 to 1,000,000; null counts all. A count that
+-- reaches the cap is a lower bound. So are pending, retrying and recovered if their sum reaches it, and blocked_keys if
+-- dlq or retrying does. max_retry_count covers only the jobs that were read. Leased jobs are always counted in full.
 -- Raises PB001 or 22023.
 create or replace function pgbaton.live_stats(queue text default null, most integer default null)
 returns setof pgbaton.live_stat

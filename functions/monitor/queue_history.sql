@@ -1,7 +1,10 @@
 -- Throughput, backlog, failures and latency of a queue over the last period, oldest first, with one point for each step
--- in which run_maintenance or sample_queues ran. period and step are from 1 minute to 1 day. Rates are null for the
--- first point, and are estimates above about 10,000 jobs between two samples or 5,000 live jobs.
--- Reads the samples of the period. Raises PB001, PB009, 22004 or 22023.
+-- in which run_maintenance or sample_queues ran. Rates are null for the first point, and are estimates above about
+-- 10,000 jobs between two samples or 5,000 live jobs.
+-- Reads the samples of the period.
+-- period: how far to look back, from 1 minute to 1 day.
+-- step: the time between points, from 1 minute to 1 day.
+-- Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.queue_history(
     queue text, period interval default '1 hour', step interval default '1 minute'
 )

@@ -1,5 +1,5 @@
--- One row for each queue (or the named one): jobs by state, and the age of the next job. Reads all live jobs and the
--- retained history; live_stats reads no history, and job_totals caches its sums.
+-- One row for each queue (or the named one), ordered by name: jobs by state, and the age of the next job. Reads all
+-- live jobs and the retained history; live_stats reads no history, and job_totals caches its sums.
 -- Raises PB001.
 create or replace function pgbaton.queue_stats(queue text default null)
 returns setof pgbaton.queue_stat

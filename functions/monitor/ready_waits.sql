@@ -1,8 +1,8 @@
--- For each queue (or the named one), how long its next job has been claimable; null if none is. With several lanes, it
--- is the longest such wait. Delays, earlier attempts, snoozes, and waits for a key or a parent do not count. Time under
--- a limit or in a paused queue does; jobs under a timed pause are left out. The end of a wait for a key is read from
--- the job before it, so that wait counts once retention has removed that job. Reads the first job of up to 1,000 lanes
--- of each queue. Raises PB001 or PB009.
+-- For each queue (or the named one), ordered by name, how long its next job has been claimable; null if none is. With
+-- several lanes, it is the longest such wait. Delays, earlier attempts, snoozes, and waits for a key or a parent do not
+-- count. Time under a limit or in a paused queue does; jobs under a timed pause are left out. The end of a wait for a
+-- key is read from the job before it, so that wait counts once retention has removed that job. Reads the first job of
+-- up to 1,000 lanes of each queue. Raises PB001 or PB009.
 create or replace function pgbaton.ready_waits(queue text default null)
 returns setof pgbaton.ready_wait
 language plpgsql stable security definer

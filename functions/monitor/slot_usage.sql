@@ -1,9 +1,12 @@
 -- What the live workers are doing: one row for each group of queues that share workers. slots: their total capacity;
--- null if one has not reported its own. queue, job_type, jobs: the type with the most running jobs, and their number.
--- running_for: of the oldest of those. usual_run_time: the median of a few earlier jobs of that type, if there are any.
+-- null if one has not reported its own. queue, job_type: those with the most running jobs; null if no job runs. jobs:
+-- how many of these run.
+-- running_for: how long the oldest of them has run. usual_run_time: the median of a few earlier jobs of that type, if
+-- there are any.
 -- is_stalled: every slot has been held for a minute, and for ten times as long as its job usually takes.
 -- Reads the workers and the leased jobs. A queue-restricted role gets its queues, and the capacity only of workers that
 -- are restricted to them.
+-- May be null: slots, queue, job_type, jobs, running_for, usual_run_time.
 create or replace function pgbaton.slot_usage()
 returns table (
     queues text[], workers integer, slots bigint, used_slots integer, queue text, job_type text, jobs integer,

@@ -1,4 +1,4 @@
--- Version of the installed pgbaton.
+-- Version of the installed pgbaton, such as 0.1.0.
 create or replace function pgbaton.version()
 returns text
 language sql immutable parallel safe security definer

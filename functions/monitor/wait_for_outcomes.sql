@@ -4,6 +4,7 @@
 --
 -- Use it for psql and short waits: like any long statement, it holds back vacuum. Clients should poll with a max_wait
 -- of 0 instead. Commit the enqueue first, because workers cannot see uncommitted jobs.
+-- max_wait: the longest wait.
 -- Raises 22004, 22023 or 2202E, or 55000 above READ COMMITTED when a job has not finished.
 create or replace function pgbaton.wait_for_outcomes(job_ids bigint[], max_wait interval default '30 seconds')
 returns setof pgbaton.job_outcome

@@ -1,5 +1,5 @@
 -- The figures of job_type_stats by worker, for those that hold a job or have ended an attempt since the earlier period
--- began, even if they have gone. The arguments are the same.
+-- began, even if they have gone. The busiest come first. The parameters are as in job_type_stats.
 -- Reads the lanes, the leased jobs, and a bounded sample of the attempts. is_sampled: the row has estimates.
 -- Raises PB001, PB009 or 22023.
 create or replace function pgbaton.worker_stats(

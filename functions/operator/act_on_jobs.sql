@@ -1,16 +1,22 @@
--- Applies an action to the jobs that match a find_jobs filter, oldest first, and returns how many it changed. One call
--- handles up to max_rows (at most 1,000). The filter needs at least one condition; an empty list or payload does not
--- count. The audit log records each call with its filter and reason.
+-- Applies an action to the jobs that match a find_jobs filter, oldest first, and returns how many it changed. The audit
+-- log records each call with its filter and reason.
 -- action: retry (failed jobs, as retry_job; the filter may set extra_attempts, default 1), skip (failed jobs, as
 -- skip_job), requeue (failed jobs, as requeue_dead_job), reschedule (unclaimed, delayed or retrying jobs, as
--- reschedule_job: to run_at, or now if null), prioritize (the same jobs, as change_priority: to priority), cancel (live
--- jobs that have not failed, as cancel_jobs), delete (jobs that are not running, as delete_job) or erase (failed and
--- finished jobs, as delete_jobs). Jobs in other states are unchanged.
+-- reschedule_job: to run_at), prioritize (the same jobs, as change_priority: to priority), cancel (live jobs that have
+-- not failed, as cancel_jobs), delete (jobs that are not running, as delete_job) or erase (failed and finished jobs, as
+-- delete_jobs). Jobs in other states are unchanged.
+-- filter: as for find_jobs. It needs at least one condition; an empty list or payload does not count.
+-- max_rows: the most jobs that one call handles, 1 to 1,000.
+-- run_at: for reschedule; null is now.
+-- priority: for prioritize, which needs one.
 -- dry_run: only counts the jobs, and allows max_rows up to 10,000.
+-- done: how many jobs it changed or, with dry_run, would change.
 -- passed_over: jobs that were changed concurrently, or for which the queue's policy does not allow the action.
 -- next_after: pass it as after to continue; null when there are no more. The calls together cover the jobs that matched
 -- at the first one and still do, once each; jobs that are enqueued or fail later are left alone.
--- Raises PB001, PB009, PB010 (prioritize: too many lanes), 22004, 22007 or 22023.
+-- May be null: next_after.
+-- Raises PB001, PB009, PB010 (prioritize: too many lanes), 22004, 22007 or 22023 (also for an argument that belongs to
+-- another action).
 create or replace function pgbaton.act_on_jobs(
     action text, filter jsonb, reason text default null, max_rows integer default 100, after text default null,
     dry_run boolean default false, run_at timestamptz default null, priority integer default null,

@@ -1,8 +1,11 @@
 -- Cancels the jobs that have all of the tags, and those with these ids. A job that never ran becomes unscheduled, and
 -- one between attempts becomes stopped. A running job is asked to stop, and keeps its key until the worker acknowledges
--- or its lease expires. Returns the ids that are cancelled or being cancelled, and those that are unknown, failed or
--- already finished. Without tags and ids it selects nothing; with tags it reads all live jobs. Raises 2202E, 22004 or
--- 22023.
+-- or its lease expires. Without tags and ids it selects nothing; with tags it reads all live jobs.
+-- tags: selects the jobs that have all of them.
+-- job_ids: selects these jobs as well.
+-- cancelled_job_ids: those that are cancelled or being cancelled, in ascending order.
+-- unknown_job_ids: those that are unknown, failed or already finished, in ascending order.
+-- Raises 2202E, 22004, or 22023 for a tag that is empty or above 255 bytes.
 create or replace function pgbaton.cancel_jobs(
     tags text[] default null, job_ids bigint[] default null,
     out cancelled_job_ids bigint[], out unknown_job_ids bigint[]

@@ -1,6 +1,7 @@
--- Changes the priority of an unclaimed, delayed or retrying job. Higher priorities are claimed first; within a
--- priority, the job keeps its enqueue position. Returns ok, or in_line if other jobs of its key are ahead of it: the
--- order within a key never changes, and the priority applies once the job is next in its key.
+-- Changes the priority of an unclaimed, delayed or retrying job. Within a priority, the job keeps its enqueue position.
+-- Returns ok, or in_line if other jobs of its key are ahead of it: the order within a key never changes, and the
+-- priority applies once the job is next in its key.
+-- priority: higher is claimed first.
 -- Raises PB001, PB002 (no such job in the queue), PB003 (running, failed or finished), PB009, PB010 (too many lanes),
 -- 22004 or 22023.
 create or replace function pgbaton.change_priority(queue text, job_id bigint, priority integer)

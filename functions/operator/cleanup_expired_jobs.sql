@@ -1,5 +1,6 @@
 -- Removes completed jobs that finished more than ttl ago, except those that other jobs wait for, and returns how many.
 -- Retention does this automatically; use this function to remove jobs sooner. Reads all history older than that.
+-- ttl: how long ago they must have finished; above 0.
 -- Raises 22004 or 22023.
 create or replace function pgbaton.cleanup_expired_jobs(ttl interval)
 returns bigint

@@ -2,15 +2,19 @@
 -- zone, and returns the first time. It replaces a schedule of the same name, keeping its paused state and, if the times
 -- are unchanged, its due runs. run_maintenance enqueues the jobs. At a daylight-saving change, a fixed time that does
 -- not exist runs right after the gap, and one that occurs twice runs once.
--- cron: the day L is the last of the month, and the weekday TUE#1 its first Tuesday. It may also be @hourly, @daily,
--- @midnight, @weekly, @monthly, @yearly, @annually, or an interval such as @every 90m, counted from 1970-01-01 UTC.
--- Each job's header pgbaton-scheduled-at holds its scheduled time.
--- missed_runs: what to enqueue for times that passed while run_maintenance was not called: coalesce (one job), skip
--- (none that is over a minute late) or all (one each). The other options are as in enqueue_job.
+-- name: the schedule's name.
+-- cron: such as 0 9 * * MON-FRI. The day L is the last of the month, and the weekday TUE#1 its first Tuesday. It may
+-- also be @hourly, @daily, @midnight, @weekly, @monthly, @yearly, @annually, or an interval such as @every 90m, counted
+-- from 1970-01-01 UTC. Each job's header pgbaton-scheduled-at holds its scheduled time.
+-- time_zone: the zone of the expression's times.
+-- missed_runs: what to enqueue for times that passed while nothing ran the schedule: coalesce (one job), skip (none
+-- that is over a minute late) or all (one each).
 -- expires_in: each job expires this long after its scheduled time, however late it was enqueued.
+-- The other parameters are as in enqueue_job, and apply to each job.
 -- Sends the notice 01B02 if other schedules share its key in a short, stately or exclusive queue.
 -- Sends the notice 01B08 if its cron expression is new and has both a day and a weekday, of which either is enough.
--- Raises PB001, PB005, PB009, PB010, PB011, 22004 or 22023.
+-- Raises PB001, PB005, PB009, PB010, PB011, 22004 or 22023 (also for an unknown time zone, or an expression that never
+-- matches).
 create or replace function pgbaton.create_schedule(
     name text,
     queue text,

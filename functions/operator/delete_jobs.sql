@@ -5,7 +5,9 @@
 --
 -- A dedup_id is kept for the queue's retention period, so a new job with the dedup_id of a deleted job is still a
 -- duplicate.
--- Raises PB003, 2202E, 22004 or 22023.
+-- tags: selects the jobs that have all of them.
+-- job_ids: selects these jobs as well.
+-- Raises PB003, 2202E, 22004, or 22023 for a tag that is empty or above 255 bytes.
 create or replace function pgbaton.delete_jobs(tags text[] default null, job_ids bigint[] default null)
 returns bigint
 language plpgsql volatile security definer

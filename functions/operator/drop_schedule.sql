@@ -1,4 +1,5 @@
 -- Removes a schedule and returns whether it existed. Jobs that it enqueued remain.
+-- name: the schedule's name.
 create or replace function pgbaton.drop_schedule(name text)
 returns boolean
 language plpgsql volatile security definer

@@ -1,7 +1,8 @@
 -- The dead letters of a queue (null: of all), grouped by cause, the most frequent first. A cause is the start of the
 -- last error with # for each number, UUID, email address and word that contains a digit. Pass it as the filter key
--- cause to find_jobs or act_on_jobs. Reads the latest max_jobs (up to 1,000,000) dead letters of each queue, and groups
--- the latest max_jobs of these. Raises PB001, PB009 or 22023.
+-- cause to find_jobs or act_on_jobs. Reads the latest max_jobs dead letters of each queue.
+-- max_jobs: how many of the latest to group, up to 1,000,000.
+-- Raises PB001, PB009 or 22023.
 create or replace function pgbaton.failure_causes(queue text default null, max_jobs integer default 100000)
 returns setof pgbaton.failure_cause
 language plpgsql stable security definer

@@ -3,9 +3,10 @@
 -- of blocked_keys. For paused keys, see list_paused_keys.
 -- key_part: only keys that contain this text.
 --
--- One call examines 1,000 dead letters of each queue that has keys, and 1,000 delayed jobs, so it may return fewer than
--- max_rows, or none, although more exist.
+-- One call examines 1,000 dead letters of each queue that has keys, and 1,000 delayed jobs.
+-- job_ids: may be fewer than max_rows, even none, although there are more.
 -- next_after: pass it as after to continue; null when there are no more.
+-- May be null: next_after.
 -- Raises PB001 or 22023.
 create or replace function pgbaton.find_blocked_keys(
     queue text default null, key_part text default null, max_rows integer default 50, after text default null,

@@ -1,5 +1,5 @@
--- Keys of a FIFO queue that are held by a failed job; retry_job, skip_job or delete_job unblocks them. Reads the failed
--- jobs of the queue. Raises PB001 or 22004.
+-- Keys of a FIFO queue that are held by a failed job, sorted; retry_job, skip_job or delete_job unblocks them. Reads
+-- the failed jobs of the queue. Raises PB001 or 22004.
 create or replace function pgbaton.get_blocked_keys(queue text)
 returns setof text
 language plpgsql stable security definer

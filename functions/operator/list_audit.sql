@@ -1,6 +1,7 @@
--- The audit log of who did what and why, newest first, up to max_rows (at most 1,000). It can be limited to a queue
--- (null for all that the caller may operate) or a job (null for all). Entries without a queue are hidden from
--- queue-restricted roles.
+-- The audit log of who did what and why, newest first, up to max_rows (at most 1,000). Entries without a queue are
+-- hidden from queue-restricted roles.
+-- queue: only this queue; null for all that the caller may operate.
+-- job_id: only this job; null for all.
 -- before_id: the id of the last row of the previous page.
 -- Raises PB001, PB009 or 22023.
 create or replace function pgbaton.list_audit(

@@ -1,5 +1,7 @@
 -- The dead letters (failed jobs) of a queue (null for all), newest first. In each queue it also reads the rows that
--- row_offset skips. Raises PB001 or 22023.
+-- row_offset skips.
+-- row_offset: how many rows to skip.
+-- Raises PB001 or 22023.
 create or replace function pgbaton.list_dead_jobs(
     queue text default null, max_rows integer default 50, row_offset integer default 0
 )

@@ -1,5 +1,8 @@
--- Pauses a schedule, or resumes it with paused => false. Returns its next run time, or null while it is paused. Runs
--- that were missed during the pause are skipped. Raises 22023 for an unknown schedule.
+-- Pauses a schedule, or resumes it. Returns its next run time, or null while it is paused. Runs that were missed during
+-- the pause are skipped.
+-- name: the schedule's name.
+-- paused: false resumes it.
+-- Raises 22023 for an unknown schedule.
 create or replace function pgbaton.pause_schedule(name text, paused boolean default true)
 returns timestamptz
 language plpgsql volatile security definer

@@ -1,5 +1,7 @@
--- Discards all dead letters of a queue (null for all) and returns how many; they move to history as purged. Those that
--- hold a key are kept unless force is set, which unblocks their keys. Raises PB001.
+-- Discards all dead letters of a queue (null for all) and returns how many; they move to history as purged. Without
+-- force, those that hold a key are kept.
+-- force: also discards those that hold a key, which unblocks it.
+-- Raises PB001.
 create or replace function pgbaton.purge_dead_jobs(queue text default null, force boolean default false)
 returns bigint
 language plpgsql volatile security definer

@@ -1,6 +1,6 @@
--- Recovers the jobs of a queue (null for all) whose lease has expired or, with a timeout, all jobs that were claimed
--- longer ago than that, and returns how many. They run again, or fail if no attempt is left. Claims and
--- run_maintenance() recover expired leases automatically.
+-- Recovers the jobs of a queue (null for all) whose lease has expired, and returns how many. They run again, or fail if
+-- no attempt is left. Claims and run_maintenance() recover expired leases automatically.
+-- timeout: recovers all jobs that were claimed longer ago than this instead.
 -- Raises PB001 or 22023.
 create or replace function pgbaton.recover_stale_jobs(timeout interval default null, queue text default null)
 returns bigint

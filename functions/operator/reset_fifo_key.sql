@@ -1,6 +1,8 @@
 -- Unblocks a key manually and records the reason in the audit log. A failed holder is skipped. A running holder is
 -- taken from its worker and runs again, or fails if that was its last attempt. A delayed holder runs now. No job
 -- overtakes an earlier job of its key that is still to run.
+-- queue: one with the policy fifo, singleton or stately.
+-- reason: for the audit log; not empty.
 -- Raises PB001, PB003 (the queue's policy keeps no order, or the holder waits for other jobs: see stop_waiting), 22004
 -- or 22023.
 create or replace function pgbaton.reset_fifo_key(queue text, singleton_key text, reason text)

@@ -2,6 +2,7 @@
 -- its key, the key stays blocked until it has finished. If its key has continued without it, it runs next; under the
 -- policies singleton and stately it runs after the key's other jobs. Waits for open producer transactions on such a
 -- key.
+-- extra_attempts: how many attempts it gets beyond its limit.
 -- Raises PB001, PB002 (no such job in the queue), PB003 (not failed), PB006 (the policy allows no further job of the
 -- key, or a later job superseded it), 22004 or 22023.
 create or replace function pgbaton.retry_job(queue text, job_id bigint, extra_attempts integer default 1)

@@ -2,6 +2,7 @@
 -- that id, its position in its key, its parents and its children. payload_changes shows the earlier payload for as
 -- long as the job is kept; the audit log gets the reason, but no payload.
 -- A job in the state retry can be corrected too: it becomes due now, and keeps its attempts and deadline.
+-- payload: the new payload, which is checked as by enqueue_job.
 -- keep_progress: whether a job that has reported progress resumes there, which can skip work of the new payload, or
 -- starts over, which can repeat work. Null resumes, and sends the warning 01B07 if there is progress.
 -- Raises PB001, PB002 (no such job in the queue), PB003 (other state), PB006 (the policy allows no further job of the

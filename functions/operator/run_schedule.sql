@@ -1,5 +1,7 @@
 -- Enqueues a schedule's job now, even if the schedule is paused, and returns its id. If the queue's policy allows no
--- further job of its key, returns the id of the existing job. Raises PB009 or 22023.
+-- further job of its key, returns the id of the existing job.
+-- name: the schedule's name.
+-- Raises PB009, or 22023 if there is no such schedule or its queue no longer accepts its job.
 create or replace function pgbaton.run_schedule(name text)
 returns bigint
 language plpgsql volatile security definer

@@ -1,7 +1,7 @@
--- How the latest runs of each schedule ended, ordered by name. job_id is the last run that has finished or become a
--- dead letter, with its state, resolution and last error; null if none is found. expired_runs: how many runs in a row
--- have expired, up to that one. Reads the schedule's last job, and the last 100 finished jobs of its type, priority
--- and tags.
+-- How the latest runs of each schedule ended, ordered by name.
+-- job_id: the last run that has finished or become a dead letter, with its state, resolution and last error; null if
+-- none is found. expired_runs: how many runs in a row have expired, up to that one.
+-- Reads the schedule's last job, and the last 100 finished jobs of its type, priority and tags.
 create or replace function pgbaton.schedule_outcomes()
 returns setof pgbaton.schedule_outcome
 language plpgsql stable security definer

@@ -1,10 +1,13 @@
 -- The causes that why_not_running names, as rows, the immediate reason first. If the job waits for a parent or the
 -- holder of its key (blocker_id), the causes of that job follow, for up to 10 such steps, and then those further on
--- that need an operator. job_id and queue: the job that a row concerns. kind: the cause; later versions may add kinds.
--- since and until: when it began and ends, if known. headline and advice are for people, and their wording may change.
--- error: the job's last error or, for a snooze, its message. action: the function that helps, if any, and arguments:
--- its named arguments, where null stands for a value that you choose. alternatives: an array of other objects with an
--- action and arguments.
+-- that need an operator. job_id and queue are those of the job that a row concerns. headline and advice are for people,
+-- and their wording may change.
+-- kind: the cause, such as key, dependency, failed or "paused queue"; later versions may add kinds.
+-- since: when it began, if known.
+-- until: when it ends, if known.
+-- error: the job's last error or, for a snooze, its message. action: the function that helps, if any.
+-- arguments: its named arguments, where null stands for a value that you choose. alternatives: an array of other
+-- objects with an action and arguments.
 -- It reads up to 10,000 of the jobs that it waits for. Nothing is revealed about queues that you were not granted.
 -- Raises PB002 or 22004.
 create or replace function pgbaton.wait_causes(job_id bigint)

@@ -1,13 +1,14 @@
 -- Registers a schedule that is declared in code, enqueues its due jobs, and returns the wait before the next call, at
--- most a minute. The arguments are those of create_schedule. Any number of processes may call it, each in its own
+-- most a minute. The parameters are as in create_schedule. Any number of processes may call it, each in its own
 -- transaction; each scheduled time gets one job. run_maintenance does not run such a schedule, so it stops when the
 -- calls do.
 --
 -- A new definition replaces the current one immediately. Any of the 19 previous definitions is restored only when the
 -- current one has not been declared for three minutes, so old workers do not undo a rolling deploy. A schedule of the
 -- same name from create_schedule takes precedence, and a pause is kept.
--- job_types: not null for a caller that also runs the jobs; the elements do not matter. It then enqueues only the job
--- that it declares, at the times of the current definition.
+-- job_types: not null for a caller that also runs the jobs; the elements do not matter, and there may be none. It then
+-- enqueues only the job that it declares, at the times of the current definition. With null, it enqueues the job of
+-- that definition.
 -- Sends the notice 01B02 if other schedules share its key in a short, stately or exclusive queue.
 -- Sends the notice 01B08 if its cron expression is new and has both a day and a weekday, of which either is enough.
 -- Raises PB001, PB005, PB009, PB010, PB011, 22004 or 22023.

@@ -1,5 +1,6 @@
--- The id of the job that was enqueued with this dedup_id; null if the dedup_id is unknown or no longer retained. Raises
--- PB001 or 22004.
+-- The id of the job that was enqueued with this dedup_id; null if the dedup_id is unknown or no longer retained.
+-- dedup_id: your own id for the job.
+-- Raises PB001 or 22004.
 create or replace function pgbaton.job_id_of(queue text, dedup_id text)
 returns bigint
 language plpgsql stable security definer

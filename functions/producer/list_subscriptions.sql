@@ -1,4 +1,5 @@
--- The subscriptions of a queue (null for all that the caller may enqueue into). Raises PB001 or PB009.
+-- The subscriptions of a queue (null for all that the caller may enqueue into), ordered by queue and pattern. Raises
+-- PB001 or PB009.
 create or replace function pgbaton.list_subscriptions(queue text default null)
 returns setof pgbaton.subscription_info
 language plpgsql stable security definer

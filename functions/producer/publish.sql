@@ -1,7 +1,8 @@
 -- Enqueues a job in each queue that is subscribed to the topic and returns their ids, if any. It runs in your
 -- transaction, so each subscription gets its jobs in commit order.
--- singleton_key: the name of the queue by default, so that a FIFO queue keeps all its deliveries in order. The other
--- parameters are as in enqueue_job.
+-- topic: dot-separated words, such as order.paid; up to 255 bytes.
+-- singleton_key: the name of the queue by default, so that a FIFO queue keeps all its deliveries in order.
+-- The other parameters are as in enqueue_job.
 --
 -- Queues that the caller may not enqueue into are skipped. A queue whose policy allows no further job of the key gets
 -- no job, and the id of its existing job is returned.

@@ -1,6 +1,6 @@
 -- The header that lets the holder of a token read the outcome of a job with wait_for_results. Pass it as the headers of
--- enqueue_job, or add it to others with ||. token: a secret of at least 16 characters that you choose. Only its SHA-256
--- hash is stored. Raises 22004 or 22023.
+-- enqueue_job, or merge it with others (in SQL, with ||). token: a secret of at least 16 characters that you choose,
+-- such as a random UUID. Only its SHA-256 hash is stored. Raises 22004 or 22023.
 create or replace function pgbaton.result_header(token text)
 returns jsonb
 language plpgsql stable security definer

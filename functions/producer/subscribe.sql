@@ -1,5 +1,7 @@
--- Subscribes a queue to the topics that match a pattern: dot-separated words, where * matches one word and # any number
--- of words. Does nothing if the subscription exists. Raises PB001, 22004 or 22023.
+-- Subscribes a queue to the topics that match a pattern. Does nothing if the subscription exists. The queue gets one
+-- job for a message, however many of its patterns match.
+-- topic_pattern: dot-separated words, where * matches one word and # any number of words; up to 255 bytes.
+-- Raises PB001, 22004 or 22023.
 create or replace function pgbaton.subscribe(queue text, topic_pattern text)
 returns void
 language plpgsql volatile security definer

@@ -1,5 +1,10 @@
--- A backoff_schedule of two phases: fast_retries waits that double from fast_min up to fast_max, then
--- slow_retries waits of slow_delay. The defaults suit webhooks. Raises 22023.
+-- A backoff_schedule of two phases: waits that double, and then constant ones. The defaults suit webhooks.
+-- fast_retries: how many waits double.
+-- fast_min: the first of them.
+-- fast_max: the longest of them.
+-- slow_retries: how many waits follow.
+-- slow_delay: the length of each of those.
+-- Raises 22023.
 create or replace function pgbaton.two_phase_backoff(
     fast_retries integer default 30,
     fast_min interval default '5 seconds',

@@ -1,4 +1,6 @@
--- Removes a subscription and returns whether it existed. Jobs that it delivered remain. Raises PB001 or 22004.
+-- Removes a subscription and returns whether it existed. Jobs that it delivered remain.
+-- topic_pattern: as it was given to subscribe.
+-- Raises PB001 or 22004.
 create or replace function pgbaton.unsubscribe(queue text, topic_pattern text)
 returns boolean
 language plpgsql volatile security definer

@@ -3,6 +3,7 @@
 -- exist.
 --
 -- A replaced job has the outcome of its replacement, under its own id, if that was enqueued with the same token.
+-- token: the secret that result_header was given.
 -- max_wait: 0 to 1 day; jobs that have not finished by then have no row. Commit the enqueue first.
 -- Raises 22004, 22023 or 2202E, or 55000 above read committed when a job has not finished.
 create or replace function pgbaton.wait_for_results(

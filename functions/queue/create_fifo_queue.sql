@@ -1,5 +1,6 @@
 -- Creates a queue whose jobs run one at a time, in enqueue order, for each singleton_key. This is create_queue with the
--- policy fifo.
+-- policy fifo, and does nothing if the queue exists with the same settings.
+-- The parameters are as in create_queue.
 -- Raises what create_queue raises.
 create or replace function pgbaton.create_fifo_queue(
     queue text,

@@ -1,21 +1,29 @@
 -- Creates a queue; does nothing if it exists with the same settings.
+-- queue: its name, 1 to 63 bytes without control characters.
 -- policy: the rule for jobs with the same singleton_key. standard: keys are ignored; fifo: they run one at a time, in
 -- enqueue order; singleton: at most one runs; short: at most one has not been claimed yet; stately: at most one runs,
 -- one has not been claimed yet and one waits for a retry; exclusive: at most one waits or runs. Only in fifo do dead
 -- letters count. Except in fifo, all jobs without a key are treated as sharing one key.
--- on_exhausted (fifo): whether a permanently failed job keeps its key (block) or the next job runs (continue).
--- max_attempts: 1 to 1000000000; null is unlimited. The wait before a retry is backoff_schedule[n] after the n-th
--- attempt (the last entry repeats). Without a schedule it is retry_delay or, with retry_backoff, doubles from
--- retry_delay up to retry_delay_max, with random jitter between 50% and 100% of that value. With the defaults a job
--- fails permanently after 75 to 150 minutes.
+-- on_exhausted: whether a permanently failed job of a FIFO queue keeps its key until retry_job, skip_job or delete_job
+-- (block), or the next job runs (continue).
+-- max_attempts: attempts per job, 1 to 1000000000; null is unlimited. With the defaults a job fails permanently after
+-- 75 to 150 minutes.
+-- retry_delay: the wait before a retry.
+-- retry_backoff: whether that wait doubles from retry_delay up to retry_delay_max, with random jitter between 50% and
+-- 100% of that value.
+-- retry_delay_max: the longest such wait.
+-- backoff_schedule: the wait after the first, second and later attempts, instead of retry_delay; the last entry
+-- repeats.
 -- lease: how long a claim lasts.
--- retention, dead_letter_retention (null is forever): how long finished jobs and dead letters are kept.
+-- retention: how long finished jobs are kept.
+-- dead_letter_retention: how long dead letters are kept; null is forever.
 -- max_lanes: how many different combinations of priority, job_type and tags its jobs may have.
+-- description: free text for operators.
 -- longest_wait: how long its jobs may wait for a worker, or under a limit or a pause, before that is an alarm. Set it
 -- for bulk work. Null: as for the whole database.
 -- max_lost_leases: 3 to 1000. A job that has lost its lease this often, as by killing its workers, becomes a dead
 -- letter. Its last loss counts only if it ran apart from other such jobs. Null: only max_attempts applies.
--- An existing queue is compared with these two only if they are given.
+-- An existing queue is compared with longest_wait and max_lost_leases only if they are given.
 -- Raises PB007 if it exists with other settings, or 22004, 22023 or 2202E for a bad argument.
 create or replace function pgbaton.create_queue(
     queue text,

@@ -6,6 +6,7 @@
 -- queue-restricted role exists, a role without a grant must itself be a member of the role that a call needs; running
 -- inside a member's function is not enough. Superusers are never restricted. Grants are stored by role name, so a
 -- renamed role has none.
+-- action: enqueue, work, operate or monitor.
 -- Raises PB001, PB009 (the caller is queue-restricted), 42704 (no such role), 22004 or 22023.
 create or replace function pgbaton.grant_queue(role name, queue text, action text)
 returns void

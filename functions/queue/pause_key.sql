@@ -1,4 +1,5 @@
 -- Stops claims of the key's jobs until resume_key. Running jobs may finish, and new jobs are still accepted.
+-- queue: one with the policy fifo, singleton or stately.
 -- Raises PB001, PB003 (the queue's policy keeps no order), 22004 or 22023.
 create or replace function pgbaton.pause_key(queue text, singleton_key text)
 returns void

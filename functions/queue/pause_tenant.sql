@@ -1,5 +1,6 @@
--- Stops claims of a tenant's jobs for this long, at most 31 days. Running jobs may finish, and new jobs are still
--- accepted. It never shortens a pause; resume_tenant ends one.
+-- Stops claims of a tenant's jobs for some time. Running jobs may finish, and new jobs are still accepted. It never
+-- shortens a pause; resume_tenant ends one.
+-- duration: how long, at most 31 days.
 -- Sends the warning 01B03 if it misses ready jobs because they were enqueued before set_tenant_mode.
 -- Raises PB001, PB003 (the queue has no tenants), PB009, 22004 or 22023.
 create or replace function pgbaton.pause_tenant(queue text, tenant text, duration interval)

@@ -1,5 +1,7 @@
 -- Revokes a grant and returns whether it existed. A role that loses its last grant becomes unrestricted, so revoke its
--- membership in the pgbaton roles as well. Raises PB001, PB009 (the caller is queue-restricted), 22004 or 22023.
+-- membership in the pgbaton roles as well.
+-- action: enqueue, work, operate or monitor.
+-- Raises PB001, PB009 (the caller is queue-restricted), 22004 or 22023.
 create or replace function pgbaton.revoke_queue(role name, queue text, action text)
 returns boolean
 language plpgsql volatile security definer

@@ -1,6 +1,8 @@
 -- Turns strict order per key on or off. On: the jobs of each key are ordered by their enqueue, and the first holds the
 -- key. Running jobs finish concurrently, but are ordered if they run again; jobs without a key stay unordered. Off: all
 -- waiting jobs become claimable, which needs force if there are any. Waits for open producers, and reads all live jobs.
+-- enabled: on or off.
+-- force: turns it off even if jobs wait for another one of their key.
 -- Raises PB001, PB003 (the policy is neither standard nor fifo; off, with a rate per key), PB006 (on, if a job would
 -- queue behind one that depends on it), PB008 (off, with waiting jobs, without force), 22004, or 40001 under
 -- REPEATABLE READ or SERIALIZABLE.

@@ -3,13 +3,15 @@
 -- to retry, or is recovered after its lease has expired.
 -- key_limit: the same for each singleton_key, 1 to 1000, in a queue of policy singleton, where the default is 1. Keys
 -- take turns, one job each.
--- rate_count, rate_interval: at most rate_count jobs start in any sliding window of that length (at most 1000000 jobs
--- and 31 days). Each attempt counts as a start.
+-- rate_count: how many jobs may start in any sliding window of rate_interval, 1 to 1000000. Each attempt counts as a
+-- start.
+-- rate_interval: the length of that window, above 0 and at most 31 days.
 -- rate_burst: how many of these may start within interval * burst / count. It must divide rate_count, and defaults to
 -- rate_count.
--- key_rate_count, key_rate_interval: the same rate limit for each singleton_key, at most 100 starts, in a queue of
--- policy fifo or singleton. It does not apply to jobs without a key. A job that may not start yet is deferred: its
--- run_at becomes the time when it may, and it keeps its position and its key.
+-- key_rate_count: the same as rate_count for each singleton_key, 1 to 100, in a queue of policy fifo or singleton. It
+-- does not apply to jobs without a key. A job that may not start yet is deferred: its run_at becomes the time when it
+-- may, and it keeps its position and its key.
+-- key_rate_interval: the same as rate_interval, for each key.
 -- key_rate_burst: the same as rate_burst, for each key.
 --
 -- A claim returns exactly as many jobs as all limits allow, without waiting. The other jobs keep their position, and no

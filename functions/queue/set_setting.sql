@@ -1,10 +1,13 @@
--- Stores a setting for all sessions; a null value restores its default. It needs no superuser.
+-- Stores a setting for all sessions. It needs no superuser.
 -- longest_wait: how long a job may wait for a worker before health() and findings() report it; 15 minutes by default.
 -- The parameter pgbaton.longest_wait overrides it. With queue, it overrides both for that queue, and also says how long
 -- the queue may be paused.
--- max_lost_leases (with queue): as for create_queue; no limit by default.
--- key_warning (with queue): off says that the keys of a standard queue are only labels, so that ignores_keys is false
+-- max_lost_leases: with queue, as for create_queue; no limit by default.
+-- key_warning: with queue, off says that the keys of a standard queue are only labels, so that ignores_keys is false
 -- and nothing warns about them; on by default.
+-- name: longest_wait, max_lost_leases or key_warning.
+-- value: the new value; null restores the default.
+-- queue: the queue that it applies to; only longest_wait can also be set without one.
 -- Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.set_setting(name text, value text default null, queue text default null)
 returns void

@@ -1,7 +1,10 @@
 -- Sets the limits of one tenant or, if tenant is null, of each tenant that has none of its own. They are exact across
 -- all workers, and apply in addition to the limits of the queue. A call without limits removes them.
--- max_running, rate_count, rate_interval: as in set_queue_limits. Jobs that are already running count against
--- max_running. A rate counts the starts since the tenant has had one.
+-- tenant: its name; null for each tenant without limits of its own.
+-- max_running: how many of its jobs may run at once, 1 to 1000; null is no limit. Jobs that are already running count.
+-- rate_count: how many of its jobs may start within rate_interval, as in set_queue_limits; null is no limit. It counts
+-- the starts since the tenant has had a rate.
+-- rate_interval: the length of that sliding window.
 --
 -- Waits for other calls that change the queue, and for its claims in progress. The first max_running in a queue also
 -- waits for open producer transactions, and then reads all live jobs.

@@ -2,6 +2,7 @@
 -- "default". Tenants with claimable jobs take turns, whatever their backlog, and do not count against max_lanes.
 -- Off: removes the limits and pauses of tenants. Either way, jobs that are already enqueued keep their place.
 -- Turning it off also says that such tags are only labels, so that nothing warns about them (get_tenant_mode).
+-- enabled: on or off.
 -- Raises PB001, PB009, 22004, 22023 (a schedule of the queue has several tenants) or 40001.
 create or replace function pgbaton.set_tenant_mode(queue text, enabled boolean default true)
 returns void

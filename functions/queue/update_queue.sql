@@ -4,7 +4,10 @@
 -- on_exhausted: continue also unblocks the keys that failed jobs already block; block applies to jobs that fail later.
 -- policy: can change only while the queue has no live jobs; set_fifo_mode turns ordering on or off for a queue that has
 -- jobs. Changing to a policy in which jobs hold no keys clears all key pauses.
--- longest_wait, max_lost_leases: as for create_queue. set_setting removes them.
+-- max_attempts: attempts per job, 1 to 1000000000.
+-- dead_letter_retention: how long dead letters are kept.
+-- longest_wait, max_lost_leases: as for create_queue. set_setting removes it.
+-- The other parameters are as in create_queue.
 -- Waits for other calls that change or drop the queue.
 -- Raises PB001, PB003 (policy, with a key_limit), PB008 (policy, with live jobs), 22004, 22023, 2202E, or 40001 under
 -- REPEATABLE READ or SERIALIZABLE.

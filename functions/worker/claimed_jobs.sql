@@ -1,5 +1,8 @@
--- The jobs that a claim still holds, as claim_job_batch returned them: all, or those with ids from first_id to last_id.
--- Use it to share one claim among several processes. Raises 22004 for a null token.
+-- The jobs that a claim still holds, as claim_job_batch returned them. Use it to share one claim among several
+-- processes.
+-- first_id: the lowest id to return; null for no limit.
+-- last_id: the highest id to return; null for no limit.
+-- Raises 22004 for a null token.
 create or replace function pgbaton.claimed_jobs(
     lease_token bigint, first_id bigint default null, last_id bigint default null
 )

@@ -1,4 +1,5 @@
 -- Completes a job and stores its result.
+-- result: the result to store; null for none.
 -- lease_token: from the claim; required in a FIFO queue. Without it, the call may end another worker's attempt. After
 -- the lease has expired, the token stays valid until the job is claimed again or has failed permanently, except under a
 -- key_limit and for the reserved jobs of a key batch.

@@ -1,13 +1,18 @@
--- For the supervisor of workers: reads all attempts that failed from since until before until (null: no end), and
--- groups those of a queue by cause, as failure_causes does, the most frequent first. retries: how many of them were
--- followed by a retry. job_id, message (up to 1,000 characters) and stack are of the first attempt; only the first 100
--- rows have a stack.
+-- For the supervisor of workers: reads all attempts that failed in a period, and groups those of a queue by cause, as
+-- failure_causes does, the most frequent first. retries: how many of them were followed by a retry.
+-- cause: the start of the error, with # for each number, UUID and email address, and its codes.
+-- job_id: the job of the first attempt.
+-- message: the error of that attempt, up to 1,000 characters.
+-- stack: its stack trace; only the first 100 rows have one.
 --
 -- Errors with different codes stay apart, and their cause ends with the codes, as in "HTTP # for order # [503]". A code
 -- is a number that follows a word such as status or errno, or always looks like an HTTP status. A number with more than
 -- 20 values in the period is taken for an id.
 --
+-- since: the start of the period.
+-- until: its end, which is excluded; null for none.
 -- job_type and tags: only the jobs that a worker with this filter claims.
+-- May be null: stack.
 -- Raises PB001, PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.failed_attempts(
     queue text, since timestamptz, until timestamptz default null, job_type text default null,

@@ -1,6 +1,7 @@
 -- For a worker whose jobs failed together for an unknown one of them: divides them into up to ten cohorts, numbered in
 -- the order given, and returns how many jobs the claim still held. Release the jobs afterwards, and use isolated_jobs
 -- to run one cohort at a time. A cohort lasts until its job finishes.
+-- job_ids: the suspects, in the order in which they run.
 -- Raises 2202E or 22004.
 create or replace function pgbaton.isolate_jobs(job_ids bigint[], lease_token bigint)
 returns integer

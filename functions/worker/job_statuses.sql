@@ -1,11 +1,14 @@
--- Says what live jobs are doing or waiting for, such as the examples of queue_progress. Other ids are omitted.
+-- Says what live jobs are doing or waiting for, such as the examples of queue_progress. They come in the given order;
+-- other ids are omitted.
 --
 -- status: running, ready, "rate limit" or "concurrency limit" (of the queue or tenant), backing_off, delayed (also by a
 -- timed pause), key (it is behind another job), dependency, failed, "paused queue" or "paused key".
 -- wait: the time until its lease expires, it is due, or the rate allows the next start.
--- worker_id and worker_last_seen: the worker of a running job, and the time since its last heartbeat or the claim.
+-- worker_id: the worker of a running job.
+-- worker_last_seen: the time since that worker's last heartbeat, or since the claim.
 -- holds: all that keeps it from starting, the immediate reason first; docs/monitoring.md lists the values. held_since:
--- when the first of them began or, for a limit or a lack of workers, when the job became claimable.
+-- when the first of the holds began or, for a limit or a lack of workers, when the job became claimable.
+-- May be null: wait, worker_id, worker_last_seen, last_error, holds, held_since.
 -- Raises 22004 or 2202E.
 create or replace function pgbaton.job_statuses(job_ids bigint[])
 returns table (

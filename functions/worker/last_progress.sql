@@ -1,5 +1,7 @@
 -- What this or an earlier attempt of a running job last reported, so that its worker can resume there. Returns one
 -- row, with null for each value that was never reported.
+-- progress: in percent, 0 to 100.
+-- May be null: progress, current_stage, events_count.
 -- Raises PB002 (no such job), PB003 (not running), PB004 (lease lost) or 22004.
 create or replace function pgbaton.last_progress(job_id bigint, lease_token bigint)
 returns table (progress integer, current_stage text, events_count integer)

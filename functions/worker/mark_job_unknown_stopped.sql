@@ -1,6 +1,7 @@
 -- Finishes a job as unknown_stopped, for when it is not known whether it is still running. If it held its key, the next
--- job runs. A late completion by its worker is still accepted. Raises PB002 (no such job), PB003 (neither running nor
--- recovered) or 22004.
+-- job runs. A late completion by its worker is still accepted.
+-- error_message: the reason.
+-- Raises PB002 (no such job), PB003 (neither running nor recovered) or 22004.
 create or replace function pgbaton.mark_job_unknown_stopped(job_id bigint, error_message text default '')
 returns void
 language plpgsql volatile security definer

@@ -4,6 +4,7 @@
 -- scheduled (beyond the horizon, or behind such a job), failed, and blocked, which needs an operator. Its cause is
 -- "failed job" (it holds the key), "dependency", "paused dependency", "paused queue" or "paused key".
 --
+-- queues: the queues' names.
 -- job_type and tags: only the jobs that a worker with this filter claims.
 -- since: adds rows for the jobs that have completed or expired since then, and gives jobs that failed before it the
 -- status failed_earlier.

@@ -1,6 +1,7 @@
--- Returns claimed jobs to their previous position without counting the attempt; they are claimable after run_in. A FIFO
--- job keeps its key. error_message, if given, is stored as the last error of each job. Returns a verdict for each id in
--- input order: ok, lease_lost, invalid_state or not_found.
+-- Returns claimed jobs to their previous position without counting the attempt. A FIFO job keeps its key. Returns a
+-- verdict for each id in input order: ok, lease_lost, invalid_state or not_found.
+-- run_in: when they are claimable again.
+-- error_message: stored as the last error of each job; null leaves that unchanged.
 -- Raises 2202E, 22004 or 22023.
 create or replace function pgbaton.release_jobs(
     job_ids bigint[], lease_token bigint, run_in interval default '0', error_message text default null

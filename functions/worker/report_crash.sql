@@ -3,6 +3,8 @@
 -- if it has another. Several jobs go back to their places without losing an attempt, so the supervisor must then run
 -- jobs one at a time to find the cause. The audit log gets a row for each queue in which they held jobs.
 -- A call that finds none changes nothing, so it can be repeated.
+-- worker_ids: the workers that ran in the process.
+-- error_message: how it died; not empty.
 -- Raises PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.report_crash(worker_ids text[], error_message text)
 returns integer

@@ -7,8 +7,10 @@
 -- dead letter that does not block its key, and the audit log records that. retry_job runs it again.
 -- A job of a type that the caller lacks stays while another worker names that type in its worker_heartbeat.
 -- A job stays for a minute after retry_with_payload, so that all workers can check its new payload.
--- job_ids, error_messages: the jobs whose type or payload does not fit the caller's code, each with the reason.
--- singleton_key: as for scheduled_jobs.
+-- worker_id: the worker's name, as in its heartbeats.
+-- job_ids: the jobs whose type or payload does not fit the caller's code. It can run all others.
+-- error_messages: the reason for each; not empty.
+-- singleton_key: that of the task; null for none.
 -- job_types: those that the caller handles in the queue; null for all.
 -- Raises PB001, PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.report_leftovers(

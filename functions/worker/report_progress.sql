@@ -1,6 +1,8 @@
--- Records a job's progress in percent, current_stage (what it is doing, truncated to 4,096 characters) and
--- events_count. A null leaves a value unchanged. Returns ok, or cancel_requested if the job was cancelled: stop and
--- acknowledge.
+-- Records a job's progress. A null leaves a value unchanged. Returns ok, or cancel_requested if the job was cancelled:
+-- stop and acknowledge.
+-- progress: in percent, 0 to 100.
+-- current_stage: what it is doing; truncated to 4,096 characters.
+-- events_count: its events so far.
 -- error_message: becomes the job's last error while the attempt goes on, as for a handler that hangs.
 -- Raises PB002, PB003 (not running), PB004 (lease lost), 22004 or 22023.
 create or replace function pgbaton.report_progress(

@@ -1,5 +1,6 @@
--- Finishes a running or recovered job as stopped, with a message that may be empty. In a FIFO queue, the next job of
--- its key then runs.
+-- Finishes a running or recovered job as stopped: it does not run again. In a FIFO queue, the next job of its key then
+-- runs.
+-- error_message: the reason; may be empty.
 -- lease_token: from the claim; required in a FIFO queue. Without it, the call may end another worker's attempt. After
 -- the lease has expired, the token stays valid until the job is claimed again or has failed permanently, except under a
 -- key_limit and for the reserved jobs of a key batch.

@@ -1,5 +1,6 @@
 -- Finishes a job that failed while it was being cancelled: it becomes stopped, with its message, and one more retry is
 -- counted.
+-- error_message: what went wrong; not empty.
 -- lease_token: from the claim; required in a FIFO queue.
 -- Raises PB002 (no such job), PB003 (not being cancelled), PB004 (lease lost), 22004 or 22023.
 create or replace function pgbaton.stop_job_with_retry(

@@ -15,6 +15,9 @@
 -- again. A standby may be notified repeatedly, and the earliest time counts. An empty payload means now. Likewise, the
 -- wait of all but one of them ends up to 5 s after a due time. Pass true only while listening.
 --
+-- max_wait: the longest sleep. A job that is enqueued by a transaction that is open now may not notify.
+-- channel: the one to listen on.
+-- wait: the longest time to sleep; 0 if there is work now.
 -- It does the same maintenance as a claim.
 -- Raises PB001, PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.wait_for_jobs(

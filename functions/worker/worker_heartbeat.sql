@@ -1,6 +1,6 @@
 -- Records a worker's heartbeat, in one row for each worker. Returns the ids of its jobs that were cancelled: stop them
 -- and acknowledge. Worker names are scoped to the caller's set of granted queues.
--- capacity: how many jobs it can run concurrently.
+-- capacity: how many jobs it can run concurrently; null if unknown.
 -- tags: the tags that it filters by.
 -- subscriptions: the queues and job types that it handles, as for report_and_claim; null if unknown. report_leftovers
 -- leaves their jobs to it, and health() does not count the time for which its lists may fill.

@@ -128,14 +128,20 @@ create type pgbaton.queue_info as (
     longest_wait interval,
     max_lost_leases integer
 );
-comment on type pgbaton.queue_info is 'A queue and its settings.';
+comment on type pgbaton.queue_info is
+'A queue and its settings, as create_queue took them.
+max_attempts: null is unlimited.
+dead_letter_retention: null is forever.
+longest_wait: null if that of the whole database applies.
+May be null: max_attempts, backoff_schedule, dead_letter_retention, description, longest_wait, max_lost_leases.';
 
 create type pgbaton.subscription_info as (
     queue text,
     topic_pattern text,
     created_at timestamptz
 );
-comment on type pgbaton.subscription_info is 'Which topics a queue is subscribed to.';
+comment on type pgbaton.subscription_info is
+'A pattern of topics that a queue is subscribed to.';
 
 create type pgbaton.lanes as (
     lane_ids integer[], priorities integer[], are_plain boolean[], watermarks bigint[], starts bigint[], heads bigint[]

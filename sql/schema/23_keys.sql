@@ -102,7 +102,12 @@ create type pgbaton.key_info as (
     waiting_ids bigint[]
 );
 comment on type pgbaton.key_info is
-'A key: since when it is paused, the job that holds it, and the jobs that wait behind that one, in key order.';
+'The current state of a key.
+paused_at: since when it is paused.
+holder_id: the job that holds it.
+waiting_count: a lower bound if it is 10,000 or more.
+waiting_ids: the first jobs behind the holder, in key order.
+May be null: paused_at, holder_id.';
 
 create type pgbaton.key_backlog as (
     singleton_key text,
@@ -110,7 +115,10 @@ create type pgbaton.key_backlog as (
     holder_id bigint,
     holder_state pgbaton.job_state
 );
-comment on type pgbaton.key_backlog is 'A key, the number of jobs that wait in it, and the job that holds it.';
+comment on type pgbaton.key_backlog is
+'A key, the number of jobs that wait in it, and the job that holds it.
+waiting_count: an estimate if it is 1,000 or more.
+May be null: holder_id, holder_state.';
 
 create type pgbaton.paused_key_info as (
     queue text,
@@ -132,8 +140,10 @@ create type pgbaton.blocked_key as (
     next_run_at timestamptz
 );
 comment on type pgbaton.blocked_key is
-'A key of a FIFO queue and the job that holds it. waiting_count: jobs waiting behind it; next_run_at: when the holder
-runs again automatically, null if it will not.';
+'A key of a FIFO queue and the job that holds it.
+waiting_count: the jobs that wait behind it.
+next_run_at: when the holder runs again automatically; null if it will not.
+May be null: last_error, next_run_at.';
 
 create type pgbaton.fifo_stat as (
     queue text,
@@ -146,5 +156,9 @@ create type pgbaton.fifo_stat as (
     is_paused boolean
 );
 comment on type pgbaton.fifo_stat is
-'A key of a FIFO queue: its number of jobs, the job that holds it, that job''s retries, and how long it has blocked the
-others.';
+'A key of a FIFO queue and its jobs.
+queue_depth: its live jobs.
+current_job_id: the job that holds the key.
+current_retry_count: that job''s retries.
+blocked_duration: how long it has blocked the others; null if it does not.
+May be null: current_job_id, current_state, blocked_duration.';

@@ -96,5 +96,11 @@ create type pgbaton.queue_limits as (
     key_rate_burst integer
 );
 comment on type pgbaton.queue_limits is
-'The limits of a queue. running: currently leased jobs, null without max_running. next_start_at: when the rate limit
-allows the next start; null if it does now, or if there is no rate limit.';
+'The limits of a queue, as set_queue_limits took them, and how far they are used.
+running: currently leased jobs; null without max_running.
+rate_burst: rate_count if none was given.
+next_start_at: when the rate limit allows the next start; null if it does now, or if there is no rate limit.
+key_rate_count: starts of each key in any key_rate_interval.
+key_rate_burst: key_rate_count if none was given.
+May be null: max_running, running, key_limit, rate_count, rate_interval, rate_burst, next_start_at, key_rate_count,
+key_rate_interval, key_rate_burst.';

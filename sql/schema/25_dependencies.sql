@@ -71,9 +71,11 @@ create type pgbaton.job_dependency as (
     is_settled boolean
 );
 comment on type pgbaton.job_dependency is
-'job_id waits or waited for waits_for. queue, state and resolution describe the other job, not the one that was queried.
-on_failed is null once job_id no longer waits, and supersede if it waits for a claimed job that it could not replace.
-is_settled: it no longer waits for that job.';
+'A job that waits or waited for another one: job_id for waits_for.
+queue, state, resolution: of the other job, not the one that was queried.
+on_failed: null once job_id no longer waits, and supersede if it waits for a claimed job that it could not replace.
+is_settled: it no longer waits for that job.
+May be null: queue, state, resolution, on_failed.';
 
 create type pgbaton.blocked_job as (
     queue text,
@@ -86,4 +88,6 @@ create type pgbaton.blocked_job as (
     blocked_since timestamptz
 );
 comment on type pgbaton.blocked_job is
-'A job that waits for one that failed or finished without completing, with that job''s id, state and last error.';
+'A job that waits for one that failed or finished without completing, with that job''s id, state and last error.
+state: that of waits_for; null if it was deleted, or the role may not see its queue.
+May be null: waits_for_queue, state, resolution, last_error.';

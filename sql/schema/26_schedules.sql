@@ -69,7 +69,10 @@ create type pgbaton.schedule_info as (
     last_error text
 );
 comment on type pgbaton.schedule_info is
-'A schedule: what it enqueues, its next run and the result of its last run.';
+'A schedule: what it enqueues, its next run and the result of its last run.
+missed_runs: coalesce, skip or all.
+last_error: why the last run enqueued nothing; null if it enqueued a job.
+May be null: singleton_key, next_run_at, last_run_at, last_job_id, last_error.';
 
 create table pgbaton.leftover_report (
     queue_id integer not null,

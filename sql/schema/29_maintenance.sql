@@ -38,4 +38,6 @@ create type pgbaton.health_check as (
     detail text
 );
 comment on type pgbaton.health_check is
-'A check of health(): status is ok, warn or bad; detail says what to do.';
+'A check of health().
+status: ok, warn or bad.
+detail: what was seen and what to do.';

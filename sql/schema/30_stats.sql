@@ -129,8 +129,15 @@ create type pgbaton.queue_stat as (
     oldest_ready_age interval
 );
 comment on type pgbaton.queue_stat is
-'Jobs of a queue by state. pending: claimable now; scheduled: run_at in the future; waiting: behind another job of the
-key; retrying: between two attempts; dlq: failed; total: all live jobs.';
+'The jobs of a queue, counted by state.
+pending: claimable now.
+scheduled: their run_at is in the future.
+waiting: behind another job of the key.
+retrying: between two attempts.
+dlq: failed.
+total: all live jobs.
+oldest_ready_age: the age of the next claimable job; null if there is none.
+May be null: oldest_ready_age.';
 
 create type pgbaton.job_stats as (
     tags text[],
@@ -143,8 +150,9 @@ create type pgbaton.job_stats as (
     total_retries bigint
 );
 comment on type pgbaton.job_stats is
-'Jobs that carry all of the tags. stopped_jobs: final but not completed; failed_jobs: retrying, recovered or
-failed.';
+'Counts of the live and finished jobs that have all of the tags.
+stopped_jobs: final but not completed.
+failed_jobs: retrying, recovered or failed.';
 
 create type pgbaton.runnable_count as (
     queue text,
@@ -156,7 +164,10 @@ create type pgbaton.ready_wait as (
     queue text,
     wait interval
 );
-comment on type pgbaton.ready_wait is 'How long the next job of a queue has been claimable; null if none is.';
+comment on type pgbaton.ready_wait is
+'How long the next job of a queue has been claimable.
+wait: null if no job is.
+May be null: wait.';
 
 create type pgbaton.live_stat as (
     queue text,
@@ -175,10 +186,19 @@ create type pgbaton.live_stat as (
     max_retry_count integer
 );
 comment on type pgbaton.live_stat is
-'Live jobs of a queue by state. pending: claimable now; scheduled: run_at in the future; waiting: behind another job of
-the key; processing: leased; retrying: between two attempts; recovered: taken from a lost worker, to run again; dlq:
-failed. blocked_keys: held by a job that has failed or awaits a retry; longest_block: time since the last attempt of
-such a job; max_retry_count: most retries of such a job.';
+'The live jobs of a queue, counted by state.
+pending: claimable now.
+scheduled: their run_at is in the future.
+waiting: behind another job of the key.
+processing: leased to a worker.
+retrying: between two attempts.
+recovered: taken from a lost worker, to run again.
+dlq: failed.
+oldest_ready_age: the age of the next claimable job; null if there is none.
+blocked_keys: keys of a FIFO queue that are held by a job that has failed or awaits a retry.
+longest_block: the time since the last attempt of such a job; null if there is none.
+max_retry_count: the most retries of such a job.
+May be null: oldest_ready_age, longest_block.';
 
 create type pgbaton.job_total as (
     queue text,
@@ -200,12 +220,18 @@ create type pgbaton.job_total as (
     wait_seconds double precision
 );
 comment on type pgbaton.job_total is
-'Cumulative totals of a queue. completed to unknown_stopped: jobs by final state; bounds: upper bounds of the histogram
-buckets in seconds, with an unbounded last bucket. run: finished jobs by the time from their last claim to their finish;
-blocked: jobs of FIFO queues that failed at least once, by the time from their first failure until they released their
-key. lease_losses: jobs that were recovered because their lease expired. wait: finished jobs by the time from their
-enqueue, or due time if later, to their last claim; jobs that were enqueued and finished together use the time of the
-first of them.';
+'The cumulative totals of a queue, which never decrease. completed to unknown_stopped count jobs by final state.
+counted_at: when they were counted; null if that was not possible yet.
+failed: failed jobs that an operator gave up: skipped, deleted, purged or requeued.
+bounds: the upper bounds of the histogram buckets, in seconds; the last bucket has none.
+run_jobs: finished jobs in each bucket, by the time from their last claim to their finish.
+blocked_jobs: jobs of FIFO queues that failed at least once, by the time from their first failure until they released
+their key.
+wait_jobs: finished jobs in each bucket, by the time from their enqueue, or due time if later, to their last claim.
+Jobs that were enqueued and finished together use the time of the first of them.
+run_seconds, blocked_seconds, wait_seconds: the sum of the times in that histogram.
+lease_losses: jobs that were recovered because their lease expired; current, regardless of counted_at.
+May be null: counted_at.';
 
 create type pgbaton.queue_history_point as (
     at timestamptz,
@@ -219,9 +245,12 @@ create type pgbaton.queue_history_point as (
     oldest_ready_seconds double precision
 );
 comment on type pgbaton.queue_history_point is
-'One step of a queue''s history. Rates are jobs, or failed attempts, per second since the previous point; the means are
-of the jobs that finished in that time. backlog, dead_letters and oldest_ready_seconds (the age of the next job, or 0)
-are the highest samples of the step.';
+'One step of a queue''s history. Rates are per second since the previous point, and the means are of the jobs that
+finished in that time. backlog, dead_letters and oldest_ready_seconds are the highest samples of the step.
+failure_rate: of failed attempts, including those that are retried.
+backlog: the jobs that are ready, wait behind their key or wait for a retry.
+oldest_ready_seconds: the age of the next job, or 0 if none was ready; null in samples of earlier versions.
+May be null: enqueue_rate, completion_rate, failure_rate, mean_wait_seconds, mean_run_seconds, oldest_ready_seconds.';
 
 create type pgbaton.retry_cause as (
     queue text,
@@ -231,7 +260,9 @@ create type pgbaton.retry_cause as (
     last_error text
 );
 comment on type pgbaton.retry_cause is
-'Jobs of a queue that are being retried after similar errors. last_error: the first 1,000 characters of the latest.';
+'A group of jobs of a queue that are being retried after errors that differ only in ids and numbers.
+last_error: the first 1,000 characters of the latest.
+May be null: last_error.';
 
 create type pgbaton.job_progress as (
     queue text,
@@ -242,5 +273,9 @@ create type pgbaton.job_progress as (
     singleton_key text
 );
 comment on type pgbaton.job_progress is
-'How many jobs of a queue have a status; see queue_progress. job_id and singleton_key are an example: one of the jobs,
-or the holder of the key that they wait for.';
+'How many jobs of a queue have a status; see queue_progress.
+status: running, ready, backing_off, waiting, scheduled, blocked, failed, failed_earlier, completed or expired.
+cause: what blocks them: "failed job", "dependency", "paused dependency", "paused queue" or "paused key".
+job_id: an example: one of the jobs, or the holder of the key that they wait for.
+singleton_key: the key of that job.
+May be null: cause, singleton_key.';

@@ -21,8 +21,12 @@ create type pgbaton.listed_job as (
     holds_key boolean
 );
 comment on type pgbaton.listed_job is
-'A job in a list, without its payload and with at most 1,000 characters of its last error. ended_at: when it finished or
-failed. resolution: how a failed job was resolved: skipped, deleted, requeued, purged or expired.';
+'A job in a list, without its payload and with at most 1,000 characters of its last error.
+resolution: how a failed job was resolved: skipped, deleted, requeued, purged or expired.
+max_attempts: null is unlimited.
+ended_at: when it finished or failed.
+May be null: singleton_key, resolution, max_attempts, run_at, claimed_at, started_at, ended_at, worker_id,
+error_message.';
 
 create type pgbaton.dead_job as (
     id bigint,
@@ -38,7 +42,10 @@ create type pgbaton.dead_job as (
     holds_key boolean
 );
 comment on type pgbaton.dead_job is
-'A failed job: its payload, its last error, and whether it blocks its key.';
+'A failed job.
+error_message: its last error.
+holds_key: whether it blocks its key.
+May be null: singleton_key, error_message.';
 
 create type pgbaton.failure_cause as (
     cause text,
@@ -51,13 +58,18 @@ create type pgbaton.failure_cause as (
     last_error text
 );
 comment on type pgbaton.failure_cause is
-'Dead letters whose errors differ only in ids and numbers. last_job_id and last_error are those of the latest one.';
+'A group of dead letters whose errors differ only in ids and numbers.
+last_job_id, last_error: of the latest one.
+May be null: last_error.';
 
 create type pgbaton.payload_preview as (
     id bigint,
     preview text
 );
-comment on type pgbaton.payload_preview is 'The start of a job''s payload as JSON text; null for a large payload.';
+comment on type pgbaton.payload_preview is
+'The start of a job''s payload.
+preview: up to 200 characters of JSON text; null for a large payload.
+May be null: preview.';
 
 create type pgbaton.ended_job as (
     id bigint,

@@ -57,7 +57,10 @@ create type pgbaton.audit_entry as (
     reason text
 );
 comment on type pgbaton.audit_entry is
-'An audit log entry: the function that was called, the role, the queue, job and key, and the reason.';
+'An entry of the audit log.
+actor: the role that called.
+action: the function that was called.
+May be null: queue, job_id, singleton_key, reason.';
 
 create table pgbaton.setting_change (
     at timestamptz not null,

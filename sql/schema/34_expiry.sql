@@ -56,7 +56,9 @@ create type pgbaton.expiry_stat as (
     last_day bigint,
     last_expired_at timestamptz
 );
-comment on type pgbaton.expiry_stat is 'How many jobs of a queue missed their deadline: in all, and in the last day.';
+comment on type pgbaton.expiry_stat is
+'How many jobs of a queue missed their deadline: in all, and in the last day.
+May be null: last_expired_at.';
 
 create type pgbaton.expired_job as (
     id bigint,
@@ -79,7 +81,9 @@ create type pgbaton.expired_job as (
     was_announced boolean
 );
 comment on type pgbaton.expired_job is
-'A job that expired after an attempt: the columns of claimed_job, its deadline and its last error.';
+'A job that expired after an attempt: the columns of claimed_job, its deadline and its last error. It is not leased.
+was_announced: whether a worker has raised an alarm for it already.
+May be null: last_error.';
 
 create type pgbaton.expiry_cause as (
     queue text,
@@ -90,7 +94,11 @@ create type pgbaton.expiry_cause as (
     last_job_id bigint,
     last_error text
 );
-comment on type pgbaton.expiry_cause is 'The jobs of a queue that expired after similar errors.';
+comment on type pgbaton.expiry_cause is
+'A group of jobs of a queue that expired after similar errors.
+cause: the error, with # for numbers and ids.
+last_error: that of last_job_id; null if it only snoozed, or is deleted.
+May be null: last_error.';
 
 create type pgbaton.schedule_outcome as (
     name text,
@@ -100,4 +108,6 @@ create type pgbaton.schedule_outcome as (
     error_message text,
     expired_runs integer
 );
-comment on type pgbaton.schedule_outcome is 'How the latest runs of a schedule ended.';
+comment on type pgbaton.schedule_outcome is
+'How the latest runs of a schedule ended.
+May be null: job_id, state, resolution, error_message.';

@@ -62,7 +62,14 @@ create type pgbaton.job_type_stat as (
     scheduled bigint,
     is_sampled boolean
 );
-comment on type pgbaton.job_type_stat is 'A job type in two periods; see job_type_stats.';
+comment on type pgbaton.job_type_stat is
+'A job type in the last period and, in the columns earlier_*, in an earlier one.
+backlog: the jobs that are ready, wait behind their key or wait for a retry, at the period''s end.
+mean_wait_seconds: of the completed jobs, from being due to their last claim.
+mean_run_seconds: of the completed jobs, from their last claim to their end.
+last_enqueued_at: may be before the period.
+May be null: mean_wait_seconds, mean_run_seconds, last_enqueued_at, earlier_mean_wait_seconds,
+earlier_mean_run_seconds, earlier_last_enqueued_at.';
 
 create type pgbaton.worker_stat as (
     worker_id text,
@@ -81,7 +88,10 @@ create type pgbaton.worker_stat as (
     last_claimed_at timestamptz,
     is_sampled boolean
 );
-comment on type pgbaton.worker_stat is 'A worker in two periods; see worker_stats.';
+comment on type pgbaton.worker_stat is
+'A worker''s attempts in the last period and, in the columns earlier_*, in an earlier one; see job_type_stats.
+May be null: mean_wait_seconds, mean_run_seconds, earlier_mean_wait_seconds, earlier_mean_run_seconds,
+last_claimed_at.';
 
 create type pgbaton.finding as (
     kind text,
@@ -98,4 +108,7 @@ create type pgbaton.finding as (
     action text,
     arguments jsonb
 );
-comment on type pgbaton.finding is 'A problem, with what to do about it; see findings.';
+comment on type pgbaton.finding is
+'A problem, with what to do about it. Its texts are for people, and may change.
+cause: its likely cause.
+May be null: queue, since, cause, error, detail, advice, action.';

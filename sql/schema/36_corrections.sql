@@ -25,4 +25,7 @@ create type pgbaton.payload_change as (
     reason text,
     old_payload jsonb
 );
-comment on type pgbaton.payload_change is 'A correction by retry_with_payload.';
+comment on type pgbaton.payload_change is
+'A correction of a job''s payload by retry_with_payload.
+changed_by: the role that called.
+May be null: reason.';

@@ -14,7 +14,11 @@ create type pgbaton.wait_cause as (
     arguments jsonb,
     alternatives jsonb
 );
-comment on type pgbaton.wait_cause is 'One reason why a job is not running; see wait_causes.';
+comment on type pgbaton.wait_cause is
+'One reason why a job is not running. Its texts are for people, and may change.
+job_id: the job that it concerns: the one asked about, or one that this waits for.
+blocker_id: the parent or the key''s holder that this job waits for.
+May be null: blocker_id, since, until, error, advice, action.';
 
 create type pgbaton.cause as (
     kind text,
