@@ -76,7 +76,7 @@ fmt: $(VENV)/.dev ## format Python and the SQL outside function bodies
 	$(VENV)/bin/ruff format .
 	$(VENV)/bin/sqlfluff fix --processes 0 $(LINTED_SQL)
 
-sync: $(VENV)/.dev ### write the client without async from the one with it
+sync: $(VENV)/.dev ### write the client's methods and models from the SQL files, and the client without async
 	$(PY) python/make_sync.py
 
 # A test's mark or folder decides its tier (python/tests/README.md).

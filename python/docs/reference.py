@@ -9,12 +9,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-import griffe
 import psycopg
-from python_reference import cell, one_line
+from codegen import descriptions, sql_files
+from python_reference import cell
 from reference_contents import CONTENTS, sql_audiences, sql_sections
 
-from pgbaton import Client, _assemble
+from pgbaton import _assemble
 from pgbaton.embedded import Server
 from pgbaton.install import install
 
@@ -53,9 +53,6 @@ FUNCTIONS = """
     inner join pg_type as t on t.oid = p.prorettype
     where p.pronamespace = 'pgbaton'::regnamespace and p.proname !~ '^_'
 """
-COMMENT_WIDTH = 117
-ONLY_IN_PYTHON = r"[,;] (None is the JSON null|an aware datetime|the current OpenTelemetry[^.]*)"
-PYTHON_WORDS = {"False": "false", "None": "null", "a dict": "an object", "dicts": "objects"}
 
 
 @dataclass(frozen=True)
@@ -96,7 +93,8 @@ def page(conn: psycopg.Connection[Any]) -> str:
 
 def describe(function: Function, role: str) -> Iterator[str]:
     inputs = [argument for argument in function.arguments if argument[3] == "i"]
-    [summary, *notes], meanings = split_comment(function.comment, [name for name, *_ in inputs])
+    names = [name for name, *_ in inputs]
+    [summary, *notes], meanings = descriptions.split(function.comment, names)
     yield f"### {function.name}"
     if successor := CONTENTS["superseded"].get(function.name):
         yield f"In a new program, use [`{successor}`](#{successor})."
@@ -106,56 +104,17 @@ def describe(function: Function, role: str) -> Iterator[str]:
     if inputs:
         rows = ["| Parameter | Type | Default | Meaning |", "|---|---|---|---|"]
         for name, kind, default, _ in inputs:
-            meaning = meanings.get(name) or client_meaning(function.name, name, default)
-            meaning = meaning or shared_meaning(function.name, name)
+            meaning = meanings.get(name) or shared_meaning(function.name, name)
             rows.append(f"| `{name}` | {short(kind)} | {literal(default)} | {cell(meaning)} |")
         yield "\n".join(rows)
     yield f"**Returns** {result(function)}. **Role:** `{role}`."
     yield from notes
 
 
-def split_comment(comment: str, parameters: list[str]) -> tuple[list[str], dict[str, str]]:
-    """The general paragraphs, and by parameter those that begin with its name and a colon."""
-    notes, meanings = [], {}
-    for paragraph in paragraphs(comment):
-        name, _, text = paragraph.partition(": ")
-        if name in parameters:
-            meanings[name] = text
-        else:
-            notes.append(paragraph)
-    return notes, meanings
-
-
-def paragraphs(comment: str) -> list[str]:
-    """Joins wrapped lines. A sentence starts a paragraph by a label, or after a short line."""
-    found: list[str] = []
-    previous = ""
-    for line in comment.splitlines():
-        if line:
-            has_label = re.match(r"Raises |[a-z_]+((,| and) \w+)*( \([^)]*\))?: ", line)
-            would_fit = len(f"{previous} {line.split()[0]}") <= COMMENT_WIDTH
-            if not previous or (previous.endswith(".") and (has_label or would_fit)):
-                found.append(line)
-            else:
-                found[-1] += f" {line}"
-        previous = line
-    return found
-
-
-def client_meaning(function: str, parameter: str, default: str | None) -> str:
-    """What the client's method says of a parameter that the function's comment does not list."""
-    docstring = getattr(Client, function).__doc__ if hasattr(Client, function) else ""
-    sections = griffe.Docstring(docstring or "").parse("google", warnings=False)
-    items = [item for part in sections if part.kind.value == "parameters" for item in part.value]
-    text = next((one_line(item.description) for item in items if item.name == parameter), "")
-    if literal(default) != "null":  # the table has the value; only a null needs explaining
-        text = re.sub(r"[;.] [Dd]efault [^.,:;]*\.$", ".", text)
-    text = re.sub(ONLY_IN_PYTHON, "", text)
-    return re.sub("|".join(PYTHON_WORDS), lambda word: PYTHON_WORDS[word[0]], text)
-
-
 def shared_meaning(function: str, parameter: str) -> str:
-    """For plumbing, which has no method in the client."""
+    """Of a parameter that the function's comment does not list."""
+    if called := sql_files.functions().get(function):
+        return sql_files.meaning(called, next(p for p in called.parameters if p.name == parameter))
     shared: dict[str, str] = CONTENTS["parameters"]
     return shared.get(f"{function}.{parameter}") or shared[parameter]
 

@@ -129,10 +129,14 @@ def json_object(value: Any) -> dict[str, Any]:
     return dict(json.loads(value) if isinstance(value, JsonText) else value)
 
 
+def column_list(kind: type) -> str:
+    return ", ".join(f'"{name}"' for name in get_type_hints(kind))
+
+
 @cache
 def statement(function: str, parameters: tuple[str, ...], kind: type | None) -> bytes:
     """`kind` has a field for each column; None for a function that returns single values."""
-    columns = ", ".join(f'"{name}"' for name in get_type_hints(kind)) if kind else "*"
+    columns = column_list(kind) if kind else f'"{function}"'
     arguments = ", ".join(f"{name} => %({name})s" for name in parameters)
     # All are names in this package's own source.
     return f"select {columns} from pgbaton.{function}({arguments})".encode()  # noqa: S608

@@ -29,7 +29,7 @@ from pgbaton import (
     UnreadableJson,
     task,
 )
-from pgbaton._client import drivers
+from pgbaton._client import drivers, sql_types
 
 LATER = datetime(2031, 2, 3, 4, 5, 6, 789000, tzinfo=UTC)
 AWKWARD = {"text": "a:b %s $1 {\"}' \\ ü €", "list": [1, None, 2.5, True, {"x": []}], "big": 10**30}
@@ -400,9 +400,9 @@ def test_every_argument_has_the_type_of_the_server(conn: psycopg.Connection[Any]
         "timestamptz[]": "timestamp with time zone[]",
     }
     for name, kind, function in rows:
-        ours = drivers.type_of(function, name)
         if hasattr(Client, function):
-            assert long.get(ours, ours) == kind, f"{function}({name}): see _NAMES_OF_TYPES"
+            ours = sql_types.ARGUMENTS[function][name]
+            assert long.get(ours, ours) == kind, f"{function}({name})"
 
 
 def test_every_non_json_scalar_argument_has_a_known_type(
@@ -415,7 +415,7 @@ def test_every_non_json_scalar_argument_has_a_known_type(
         where p.pronamespace = 'pgbaton'::regnamespace and p.proname !~ '^(_|spark_)'
             and coalesce(e.typname, t.typname) in ('timestamptz', 'interval', 'bytea', 'date')
     """).fetchall()
-    assert {name for (name,) in rows} == set(drivers.RESULTS)
+    assert {name for (name,) in rows} == set(sql_types.RESULTS)
 
 
 @pytest.mark.parametrize(

@@ -439,7 +439,6 @@ ENDS_NO_RUNNING_JOB = {
     "create_fifo_queue",
     "create_queue",
     "create_schedule",
-    "declare_schedule",
     "delete_dead_job",
     "delete_job",
     "delete_jobs",
@@ -489,6 +488,12 @@ ENDS_NO_RUNNING_JOB = {
     "wait_for_subscriptions",
     "why_not_running",
     "worker_heartbeat",
+    "failure_causes",
+    "pause_tenant",
+    "resume_tenant",
+    "set_tenant_limits",
+    "set_tenant_mode",
+    "setting_changes",
 }
 
 

@@ -28,15 +28,6 @@ def test_the_python_reference_is_current(monkeypatch):
     assert (ROOT / "docs" / "python-reference.md").read_text("utf-8") == page, "run `make docs`"
 
 
-def test_a_wrapped_line_that_starts_with_a_parameter_stays_in_its_sentence(monkeypatch):
-    monkeypatch.syspath_prepend(str(ROOT / "python" / "docs"))
-    comment = "Constant for a\nworker: listen.\nwait: how\nlong.\nReads all.\nRaises PB001."
-    assert importlib.import_module("reference").split_comment(comment, ["worker", "wait"]) == (
-        ["Constant for a worker: listen.", "Reads all.", "Raises PB001."],
-        {"wait": "how long."},
-    )
-
-
 @pytest.mark.parametrize("page", ["cli.md", "python-reference.md", "reference.md", "states.md"])
 def test_a_generated_page_says_so_in_its_first_line(page):
     first = (ROOT / "docs" / page).read_text("utf-8").splitlines()[0]

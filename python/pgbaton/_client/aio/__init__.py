@@ -1,1 +1,1 @@
-"""The asynchronous client. `make sync` generates `pgbaton._client.sync` from it."""
+"""The asynchronous client. `make sync` derives `pgbaton._client.sync` from it."""

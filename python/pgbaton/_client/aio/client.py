@@ -11,14 +11,12 @@ import psycopg
 from pgbaton._client import drivers
 from pgbaton._client.aio.caller import AsyncPool, OwnConnection
 from pgbaton._client.aio.connections import joined
-from pgbaton._client.aio.diagnosis import DiagnosisCalls
-from pgbaton._client.aio.insights import InsightCalls
 from pgbaton._client.aio.monitor import MonitorCalls
 from pgbaton._client.aio.operator import OperatorCalls
+from pgbaton._client.aio.outcomes import OutcomeCalls
 from pgbaton._client.aio.producer import ProducerCalls
 from pgbaton._client.aio.queue import QueueCalls
 from pgbaton._client.aio.streams import Streams  # async only
-from pgbaton._client.aio.tenants import TenantCalls
 from pgbaton._client.aio.worker import WorkerCalls
 from pgbaton._connection.policy import Dsn, check_dsn
 from pgbaton._serde.arguments import argument
@@ -37,9 +35,7 @@ class AsyncClient(
     WorkerCalls,
     OperatorCalls,
     MonitorCalls,
-    InsightCalls,
-    DiagnosisCalls,
-    TenantCalls,
+    OutcomeCalls,
 ):
     """Calls pgbaton in one database.
 
@@ -74,12 +70,14 @@ class AsyncClient(
     With a DSN or a connection, several tasks may share a client and take turns, since one
     connection does one thing at a time; with a pool they work in parallel.
 
-    The methods list only their own errors, and not these common ones.
+    Each method names its own errors. A bad argument raises psycopg.errors.InvalidParameterValue,
+    NullValueNotAllowed or, for a list, ArraySubscriptError. Any method may raise the following.
 
     Raises:
         UnknownQueue: a call needs a queue that does not exist.
         NotPermitted: the role is queue-restricted and may not make the call.
         IncompatibleServer: at the first call, if the database is older than the package.
+        ValueError: NaN, Infinity, a NUL character or a naive datetime; nothing was sent.
     """
 
     def __init__(

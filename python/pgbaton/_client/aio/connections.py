@@ -48,7 +48,7 @@ class DriverAdapter:
         self, function: str, given: Required, kind: type[Any] | None
     ) -> tuple[list[str], Rows]:
         try:
-            answers = await self._answers(function, given)
+            answers = await self._answers(function, given, kind)
         except Exception as error:
             ours = drivers.translated(error)
             if ours is None:
@@ -60,7 +60,7 @@ class DriverAdapter:
         """The rows of a statement without parameters; none if it returns none."""
         raise NotImplementedError
 
-    async def _answers(self, function: str, given: Required) -> list[str | None]:
+    async def _answers(self, function: str, given: Required, kind: type | None) -> list[str | None]:
         raise NotImplementedError
 
 
@@ -72,9 +72,9 @@ class SqlAlchemyAdapter(DriverAdapter):
         drivers.check_dialect(connection.dialect.name)
         return drivers.driver_of(connection)
 
-    async def _answers(self, function: str, given: Required) -> list[str | None]:
+    async def _answers(self, function: str, given: Required, kind: type | None) -> list[str | None]:
         connection = await self._connection()
-        result = await connection.execute(*drivers.text_clause(function, given))
+        result = await connection.execute(*drivers.text_clause(function, given, kind))
         return list(result.scalars())
 
     async def fetch(self, statement: str) -> list[Any]:
@@ -98,8 +98,10 @@ class AsyncpgAdapter(DriverAdapter):  # async only
     async def fetch(self, statement: str) -> list[Any]:  # async only
         return list(await self._lender.fetch(statement))  # async only
 
-    async def _answers(self, function: str, given: Required) -> list[str | None]:  # async only
-        statement = drivers.statement(function, tuple(given), True)  # async only
+    async def _answers(  # async only
+        self, function: str, given: Required, kind: type | None  # async only
+    ) -> list[str | None]:  # fmt: skip  # async only
+        statement = drivers.statement(function, tuple(given), kind, True)  # async only
         rows = await self._lender.fetch(statement, *drivers.texts(given))  # async only
         return [row[0] for row in rows]  # async only
 

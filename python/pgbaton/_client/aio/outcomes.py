@@ -8,12 +8,56 @@ from collections.abc import Iterable
 from datetime import timedelta
 
 from pgbaton._client.aio.caller import Caller
-from pgbaton._serde.arguments import Argument, check_duration, checked_ids, integers, interval
+from pgbaton._serde.arguments import Argument, check_duration, checked_ids, integers, interval, text
 from pgbaton.models import JobOutcome
 
 
 class OutcomeCalls(Caller):
-    """The wait loop, which holds no connection between two polls."""
+    """The calls that wait. They hold no connection between two polls."""
+
+    async def wait_for_outcomes(
+        self, job_ids: Iterable[int], max_wait: timedelta | None = None
+    ) -> list[JobOutcome]:
+        """Waits until these jobs have finished, and returns their outcomes.
+
+        It polls after 10 ms, then backs off to twice a second. The connection is free between
+        polls, so many callers can wait on one client, and it works through PgBouncer. Enqueue and
+        commit first.
+
+        Args:
+            job_ids (Iterable[int]): the jobs' ids.
+            max_wait (timedelta): the longest wait, up to a day; default 30 seconds.
+
+        Returns:
+            list[JobOutcome]: as from job_outcomes; fewer than requested if max_wait passed before
+                all had finished. You can call it again.
+
+        Raises:
+            psycopg.errors.NullValueNotAllowed: a list contains None.
+            ValueError: max_wait is negative, or more than a day.
+        """
+        return await self._poll_outcomes("wait_for_outcomes", job_ids, max_wait)
+
+    async def wait_for_results(
+        self, job_ids: Iterable[int], token: str, max_wait: timedelta | None = None
+    ) -> list[JobOutcome]:
+        """As wait_for_outcomes, for jobs that were enqueued with the result_header of a token.
+
+        Args:
+            job_ids (Iterable[int]): the jobs' ids. Commit their enqueue first.
+            token (str): the secret.
+            max_wait (timedelta): up to a day; default 30 seconds.
+
+        Returns:
+            list[JobOutcome]: without the jobs that have not finished in time. The state is None
+                for a job with another token, as for one that does not exist. A replaced job has
+                the outcome of its replacement if that has the same token.
+
+        Raises:
+            psycopg.errors.InvalidParameterValue: the token is too short.
+            ValueError: max_wait is negative, or more than a day.
+        """
+        return await self._poll_outcomes("wait_for_results", job_ids, max_wait, token=text(token))
 
     async def _poll_outcomes(
         self, function: str, job_ids: Iterable[int], max_wait: timedelta | None, **given: Argument
