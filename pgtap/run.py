@@ -54,7 +54,7 @@ SAMPLED_SHARE = 0.15
 # These files run on every server that has the extension, and on no other.
 NEEDED_EXTENSIONS = {PGTAP / "lint.pg": "plpgsql_check"}
 SLOW = "-- mark: slow"
-SLOW_FOLDERS = (PGTAP / "plans", PGTAP / "text", PGTAP / "time")
+SLOW_FOLDERS = [PGTAP / name for name in ("functions/internal", "plans", "text", "time")]
 # A backend reports its calls when it exits, which may be after psql has.
 CALLED_FUNCTIONS = """
     select pg_terminate_backend(pid, 10000) from pg_stat_activity
