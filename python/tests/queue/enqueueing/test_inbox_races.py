@@ -20,7 +20,7 @@ def part_of(key: str) -> int:
     return stripe(key) * PARTS >> 8
 
 
-KEYS = sorted((f"k{n}" for n in range(200)), key=stripe)
+KEYS = sorted(f"k{n}" for n in range(200))
 FIRST = [key for key in KEYS if part_of(key) == 0]
 LAST = [key for key in KEYS if part_of(key) == PARTS - 1]
 LOW, HIGH = KEYS[0], KEYS[-1]
@@ -91,7 +91,7 @@ def test_writers_of_different_stripes_run_concurrently(
     assert [len(payloads(db, key)) for key in (FIRST[0], LAST[1], FIRST[-1])] == [1, 1, 1]
 
 
-def test_two_runs_wait_at_their_first_shared_stripe(
+def test_two_runs_wait_at_their_first_shared_key(
     db: Session, open_session: Callable[[], Session]
 ) -> None:
     one, two = open_session(), open_session()
@@ -99,7 +99,7 @@ def test_two_runs_wait_at_their_first_shared_stripe(
     for each, run in ((one, "a"), (two, "b")):
         each.rows("begin")
         first = low if each is one else FIRST[1]
-        assert stripe(first) < stripe(high)
+        assert first < high
         each.rows(PART, "orders", first, run, run, 0)
     one.rows(PART, "orders", high, "a", "a", 0)
     waiting = two.start(PART, "orders", high, "b", "b", 0).until_blocked(one)
@@ -109,8 +109,8 @@ def test_two_runs_wait_at_their_first_shared_stripe(
     assert payloads(db, high) == ["a", "b"]
 
 
-@pytest.mark.parametrize("strange", ["a lower stripe", "a stripe of another part", "no part"])
-def test_a_writer_that_leaves_stripe_order_waits_for_all_others(
+@pytest.mark.parametrize("strange", ["a lower key", "a stripe of another part", "no part"])
+def test_a_writer_that_leaves_key_order_waits_for_all_others(
     db: Session, open_session: Callable[[], Session], strange: str
 ) -> None:
     one, two = open_session(), open_session()
@@ -120,7 +120,7 @@ def test_a_writer_that_leaves_stripe_order_waits_for_all_others(
     if strange == "no part":
         waiting = one.start(ROW, "orders", LAST[0], "y")
     else:
-        key = FIRST[0] if strange == "a lower stripe" else LAST[0]
+        key = FIRST[0] if strange == "a lower key" else LAST[0]
         waiting = one.start(PART, "orders", key, "y", "run", 0)
     waiting.until_blocked(two)
     two.rows(PART, "orders", LAST[-1], "x", "run", PARTS - 1)
@@ -147,10 +147,10 @@ def test_a_standard_queue_and_another_queue_are_not_held_up(
     assert len(payloads(db, HIGH)) == 4
 
 
-def test_a_savepoint_rollback_forgets_its_stripes(
+def test_a_savepoint_rollback_forgets_its_keys(
     db: Session, open_session: Callable[[], Session]
 ) -> None:
-    """What a transaction remembers of its stripes is of the statements that count."""
+    """What a transaction remembers of its keys is of the statements that count."""
     one, two = open_session(), open_session()
     one.rows("begin")
     one.rows(PART, "orders", FIRST[0], "x", "run", 0)
@@ -177,17 +177,16 @@ def test_partitions_sorted_by_key_that_share_no_key_do_not_wait(db, open_session
     assert len(db.claim("orders", 200)) == len(FIRST)
 
 
-def test_two_runs_sorted_by_stripe_do_not_deadlock(db, open_session):
+def test_two_runs_that_are_not_sorted_by_key_take_turns(db, open_session):
     insert = (
         "insert into pgbaton.enqueue_inbox (queue, singleton_key, run_id, part, parts)"
         f" select 'orders', unnest(%s::text[]), %s, 0, {PARTS}"
     )
-    keys = [key for key in FIRST if key >= min(FIRST[-5:])]
-    assert min(keys[5:]) < min(keys[:5])
+    keys = FIRST[::-1]
     one, two = open_session(), open_session()
     one.begin()
     one.rows(insert, keys[:5], "a")
-    waiting = two.start(insert, keys, "b").until_blocked(one)
+    waiting = two.start(insert, keys[5:], "b").until_blocked(one)
     one.rows(insert, keys[5:], "a")
     one.commit()
     assert waiting.refusal() is None
