@@ -357,7 +357,7 @@ language plpgsql
 as $$ begin return (select count(*) from pgbaton.lost_attempt); end $$;
 
 -- The cleanup of Spark's runs and staged rows that maintenance does. Returns how many chunks it dropped.
-create or replace function tap.spark_gc()
+create or replace function tap.clean_up_runs()
 returns bigint
 language sql volatile
 as $$

@@ -1,5 +1,5 @@
 -- Findings on the queues that lost a lease in the last hour, or ten in the last day. Whether their workers went on
--- tells a stall from a crash.
+-- tells a stall from a crash. The subject has the worker if only one lost leases.
 create or replace function pgbaton._find_lost_leases(attempts pgbaton.attempt_sample[], at timestamptz)
 returns setof pgbaton.finding
 language plpgsql stable
@@ -10,6 +10,7 @@ begin
     from (
         select
             a.queue_id, case when count(distinct a.job_type) = 1 then min(a.job_type) end as job_type,
+            case when count(distinct a.worker_id) = 1 then min(a.worker_id) end as worker_id,
             array_agg(distinct pgbaton._literal(a.worker_id)) as workers,
             mode() within group (order by a.job_type) as frequent_type,
             count(*) / count(distinct a.job_id) as losses_per_job,
@@ -34,7 +35,7 @@ begin
             pgbaton._count_text(coalesce(t.recent, t.attempts), 'attempt'),
             pgbaton._subject_text(q.name, t.job_type), case when t.recent > 0 then 'hour' else 'day' end
         ),
-        jsonb_build_object('job_type', t.job_type, 'job_id', t.job_id),
+        jsonb_build_object('job_type', t.job_type, 'job_id', t.job_id, 'worker_id', t.worker_id),
         format(
             'The latest was job %s, %s ago. The workers were %s.', t.job_id,
             pgbaton._duration_text(at - t.lost_at), pgbaton._first_five(t.workers)
