@@ -1,5 +1,5 @@
 -- Whether there ever was a timed pause or a limit of a tenant. Until then, hot calls skip the work for both.
--- The sequence cannot be renamed, since calls that run during an upgrade use it. Must stay inlinable.
+-- Must stay inlinable.
 create or replace function pgbaton._has_timed_pauses_or_tenant_limits()
 returns boolean
 language sql volatile

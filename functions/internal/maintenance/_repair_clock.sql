@@ -41,7 +41,7 @@ begin
     ));
     get diagnostics v_count = row_count;
     perform pgbaton._note_work_left(v_count = v_max_rows);
-    perform pgbaton._repair_future_holds(null);
+    perform pgbaton._repair_future_pauses_and_starts(null);
     update pgbaton.worker as w
     set heartbeat_at = at, started_at = least(w.started_at, at)
     where w.heartbeat_at > v_limit;

@@ -5,7 +5,7 @@ language plpgsql volatile
 as $$
 begin
     if pgbaton._has_timed_pauses_or_tenant_limits() then
-        perform pgbaton._repair_future_holds(pgbaton._row_limit_in_time(10000))
+        perform pgbaton._repair_future_pauses_and_starts(pgbaton._row_limit_in_time(10000))
         from pgbaton._newest_watermark('sweep', 0) as w
         where w.recorded_at > pgbaton._now();
     end if;

@@ -245,7 +245,7 @@ def test_a_clock_repair_that_skips_a_start_keeps_the_rate_exact(
     )
     other.begin()
     other.rows("select from pgbaton.tenant_start where total = 2 for update")
-    db.rows("select pgbaton._repair_future_holds(null)")
+    db.rows("select pgbaton._repair_future_pauses_and_starts(null)")
     other.commit()
     assert db.one("select array_agg(total) from pgbaton.tenant_start where started_at < now()") == [
         1

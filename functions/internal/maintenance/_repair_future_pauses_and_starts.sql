@@ -1,7 +1,7 @@
 -- Treats the timed pauses and the starts of tenants that lie in the future as if they had been written now. Each
 -- statement reads the clock after taking its snapshot, so only a clock that was set back can put a row there: a stall
 -- shortens no pause or rate window. Reads the max_rows that end first (null: all), and skips locked rows.
-create or replace function pgbaton._repair_future_holds(max_rows integer)
+create or replace function pgbaton._repair_future_pauses_and_starts(max_rows integer)
 returns void
 language plpgsql volatile
 as $$
