@@ -35,6 +35,13 @@ if TYPE_CHECKING:
 # What one statement of a task reads.
 MOST_JOBS_AT_ONCE = 50_000
 FIRST_PAUSE = 0.05
+REPORT = (
+    "select queue, enqueued, waiting, running, failed, completed, stopped, gone, p95, errors"
+    " from pgbaton.spark_report(%s)"
+)
+PROGRESS = (
+    "select queue, status, cause, jobs, job_id, singleton_key from pgbaton.spark_progress(%s)"
+)
 LONGEST_PAUSE = 2.0
 PAUSE_PER_SECOND_OF_COUNTING = 20
 ALL_IDS = IdRange(0, 2**63 - 1)
@@ -101,7 +108,7 @@ def _reports(dsn: str, run_id: str, database: int) -> list[RunReport]:
         # The text of an interval depends on IntervalStyle.
         connection.cursor(binary=True, row_factory=dict_row) as cursor,
     ):
-        rows = cursor.execute("select * from pgbaton.spark_report(%s)", [run_id]).fetchall()
+        rows = cursor.execute(REPORT, [run_id]).fetchall()
     return [
         RunReport(**{**row, "errors": _errors(row["errors"])}, database=database) for row in rows
     ]
@@ -300,7 +307,7 @@ def _wait_for(
 
 def _progress(target: Target, run_id: str) -> list[JobProgress]:
     with target.connect() as connection, connection.cursor(row_factory=class_row(JobProgress)) as c:
-        return c.execute("select * from pgbaton.spark_progress(%s)", [run_id]).fetchall()
+        return c.execute(PROGRESS, [run_id]).fetchall()
 
 
 def _unended(target: Target, run_id: str, place: int) -> int | None:

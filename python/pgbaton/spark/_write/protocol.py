@@ -23,7 +23,10 @@ from pgbaton.spark._errors import is_transient
 from pgbaton.spark._write import aside as _aside
 
 LABELS = {"priority", "job_type", "tags"}
-COMMIT = "select * from pgbaton.spark_commit(%s, %s::uuid[], %s, %s, %s, %s, %s, %s)"
+COMMIT = (
+    "select inserted, deduped, already"
+    " from pgbaton.spark_commit(%s, %s::uuid[], %s, %s, %s, %s, %s, %s)"
+)
 
 # For one transaction. The time of a commit or an abort grows with the run, so a limit that every
 # chunk met would strike only after all the work. lock_timeout still applies.

@@ -17,7 +17,9 @@ SLICE_ROWS = 2000
 # A slice that waits for one key holds locks on others. After this long it releases them, and pauses
 # for the same time.
 LOCK_WAIT_MS = 500
-COMMIT_SLICE = "select * from pgbaton.spark_commit_slice(%s, %s, %s, %s)"
+COMMIT_SLICE = (
+    "select inserted, deduped, enqueued, done from pgbaton.spark_commit_slice(%s, %s, %s, %s)"
+)
 LOCK_TIMEOUT = "select setting::integer from pg_settings where name = 'lock_timeout'"
 
 

@@ -36,7 +36,10 @@ def task_failure(error: BaseException | None) -> str | None:
 
 def cohorts_of(connection: psycopg.Connection[Any], tokens: Iterable[int]) -> dict[int, int]:
     """The cohort of each suspect that these claims hold."""
-    query = "select j.* from unnest(%s::bigint[]) as t (token), pgbaton.isolated_jobs(t.token) as j"
+    query = (
+        "select j.job_id, j.cohort"
+        " from unnest(%s::bigint[]) as t (token), pgbaton.isolated_jobs(t.token) as j"
+    )
     return dict(connection.execute(query, [list(tokens)]).fetchall())
 
 
