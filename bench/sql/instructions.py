@@ -23,7 +23,6 @@ from pgbaton.embedded import default_bindir
 ROOT = Path(__file__).resolve().parents[2]
 WARM_UP, CALLS = 7, 10
 DUMP = "select pg_sleep(0)"  # callgrind writes its counters at each call of this function
-ANNOUNCED = ", announced"
 NOON = "timestamptz '2030-01-01 12:00Z'"
 
 
@@ -133,9 +132,8 @@ def add_rows_with_grants(label: str, roles: int, is_restricted: bool = False) ->
     grants = [(role, "retry", "work") for role in others]
     if is_restricted:
         grants += [("app", "plain", "enqueue"), ("app", "plain", "work")]
-    before += [  # in 0.4.0, a second grant_queue fails on a single-user server
-        f"insert into pgbaton.queue_grant select id, '{role}', '{action}', now()"
-        f" from pgbaton.queue where name = '{queue}'"
+    before += [
+        f"select pgbaton.grant_queue('{role}', '{queue}', '{action}')"
         for role, queue, action in grants
     ]
     after = ["set session authorization postgres", "truncate pgbaton.queue_grant"]
@@ -165,7 +163,7 @@ def add_row_with_handler(milliseconds: int) -> None:
 
 def add_row_of_idle_worker(policy: str, is_announced: bool) -> None:
     """The enqueue, claim and report of one job, with a clock that each job advances."""
-    name = "an idle worker's job" + ", keyed" * (policy == "fifo") + ANNOUNCED * is_announced
+    name = "an idle worker's job" + ", keyed" * (policy == "fifo") + ", announced" * is_announced
     set_up, calls = idle_job.statements(f"idle{len(WORKLOADS)}_", policy, is_announced)
     clock = f"{NOON} + interval '5 s' + pg_sequence_last_value('public.turn') * interval '25 ms'"
     WORKLOADS[name] = "\n".join(calls)
@@ -246,14 +244,7 @@ def main() -> None:
     args = parser.parse_args()
     names = [name for name in WORKLOADS if re.search(args.calls, name)]
     ours = count(ROOT, names)
-    theirs = ours
-    if args.against:
-        # A checkout without announced jobs makes the general calls for them.
-        knows = (args.against / "functions" / "worker" / "claim_announced.sql").exists()
-        their_names = [name if knows else name.removesuffix(ANNOUNCED) for name in names]
-        distinct = list(dict.fromkeys(their_names))
-        counts = dict(zip(distinct, count(args.against, distinct), strict=True))
-        theirs = [counts[name] for name in their_names]
+    theirs = count(args.against, names) if args.against else ours
     print("| Call | Instructions | Change |\n|---|--:|--:|")
     for name, now, before in zip(names, ours, theirs, strict=True):
         print(f"| {name} | {now:,.0f} | {now / before - 1:+.1%} |")

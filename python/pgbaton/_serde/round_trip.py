@@ -1,7 +1,7 @@
 """Task arguments that come back as they went in.
 
-The payload is plain JSON, which earlier workers and other languages read. What it cannot say, the
-zone of a datetime and the unset fields of a model, travels as metadata in a header:
+The payload is plain JSON, which other languages read. What it cannot say, the zone of a datetime
+and the unset fields of a model, travels as metadata in a header:
 
     {argument: {"style": a key of pydantic_models.STYLES, "marks": {path: [marks, choices]}}}
 

@@ -15,7 +15,7 @@ ACTIONS = ["enqueue", "work", "monitor", "operate"]
 GROUPS = ["pgbaton_producer", "pgbaton_worker", "pgbaton_monitor", "pgbaton_operator"]
 PASSWORD = uuid.uuid4().hex
 QUEUES = [f"q{n}" for n in range(6)]
-# `expected` is the rule as release 0.4.0 had it: one walk over the catalog, without shortcuts.
+# `expected` is the rule in its plain form: one walk over the catalog, without shortcuts.
 SET_UP = """
     create function public.expected(action text) returns integer[]
     language plpgsql stable security definer as $$

@@ -35,7 +35,7 @@ DIFFERING = """
     from pair where payload is not null or has_other_key or has_other_tenant
 """
 EARLIER_PAYLOADS = "array(select old_payload::text from pgbaton.payload_changes(job))"
-SEES_CORRECTIONS = "select has_function_privilege(to_regproc('pgbaton.payload_changes'), 'execute')"
+SEES_CORRECTIONS = "select has_function_privilege('pgbaton.payload_changes'::regproc, 'execute')"
 BLOCKING = """
     select id from pgbaton.live_jobs where id = any(%b::bigint[]) and state = 'failed' and holds_key
 """
