@@ -83,9 +83,9 @@ class Reading:
 
 
 @contextmanager
-def if_available(client: Client) -> Iterator[None]:
-    """Skips what the role may not call. A savepoint keeps the caller's transaction usable."""
-    with suppress(psycopg.errors.InsufficientPrivilege), ExitStack() as stack:
+def _unless_timed_out(client: Client) -> Iterator[None]:
+    """Keeps a timeout from costing the other metrics, or aborting the caller's transaction."""
+    with suppress(psycopg.errors.QueryCanceled), ExitStack() as stack:
         if isinstance(client._pool, BorrowedConnection):
             with client._pool.connection() as connection:
                 stack.enter_context(connection.transaction())
@@ -117,8 +117,7 @@ class JobTypeSeries:
             if self._most and is_stale:
                 self._named = [labels for labels in self._named if labels[0] in queues]
                 self._groups = {}
-                # A timeout here must not take the other metrics with it.
-                with suppress(psycopg.errors.QueryCanceled), if_available(client):
+                with _unless_timed_out(client):
                     rows = client.job_type_stats(period=TYPE_PERIOD, max_rows=MAX_TYPES_READ)
                     self._groups = self._grouped(rows)
                 self._queues, self._read_at = queues, monotonic()
@@ -156,8 +155,7 @@ class _AlarmCache:
         with self._lock:
             if queues != self._queues or monotonic() >= self._read_at + self._max_age:
                 self._alarms = None
-                # A timeout here must not take the other metrics with it.
-                with suppress(psycopg.errors.QueryCanceled), if_available(client):
+                with _unless_timed_out(client):
                     self._alarms = client.alarms()
                 self._queues, self._read_at = queues, monotonic()
             return self._alarms
@@ -215,13 +213,9 @@ class Collector(BaseCollector):
         client = self._client
         keys = client.fifo_stats() if self._keys else []
         keys.sort(key=lambda key: key.queue_depth, reverse=True)
-        runnable, expiry, waits = [], [], []
-        with if_available(client):
-            runnable = client.runnable_jobs(most=MOST_RUNNABLE)
-        with if_available(client):
-            expiry = client.expiry_stats()
-        with if_available(client):
-            waits = client.ready_waits()
+        runnable = client.runnable_jobs(most=MOST_RUNNABLE)
+        expiry = client.expiry_stats()
+        waits = client.ready_waits()
         live = client.live_stats()
         queues = {row.queue for row in live}
         job_types = self._job_types.read(client, queues)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import errno
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import wraps
 from typing import NoReturn, ParamSpec
 
@@ -19,7 +19,6 @@ from pgbaton._util.extras import MissingExtra
 from pgbaton._util.text import printable, sentence
 from pgbaton.cli._hints import NO_DATABASE, hint_of
 from pgbaton.embedded import ServerError
-from pgbaton.errors import NotPermitted
 from pgbaton.install import InstallError
 
 P = ParamSpec("P")
@@ -84,11 +83,6 @@ def hint_at_database(dsn: object) -> Iterator[None]:
         if dsn or resolve("") or error.sqlstate is not None:
             raise
         fail(sentence(error), NO_DATABASE)
-
-
-def if_available() -> suppress:
-    """Skips a part of the output whose function the role may not call."""
-    return suppress(NotPermitted, psycopg.errors.InsufficientPrivilege)
 
 
 def fail(message: str, hint: str | None = None, code: int = FAILED) -> NoReturn:

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any
 
 from pgbaton._client.other_actions import OtherAction, other_actions
 from pgbaton._serde.arguments import JobSearch
 from pgbaton._util.text import suggested
-from pgbaton.cli._errors import if_available, say
+from pgbaton.cli._errors import say
 from pgbaton.cli._throttling import slow_down
 from pgbaton.client import Client
+from pgbaton.errors import NotPermitted
 from pgbaton.models import JobState, ListedJob
 
 MAX_SEARCH_CALLS = 20
@@ -31,7 +33,7 @@ OPTIONS = {
 
 def hint_at_other_action(client: Client, action: str, search: JobSearch) -> None:
     """After a bulk action that found no job."""
-    with if_available():
+    with suppress(NotPermitted):  # the role may operate the queue, but not monitor it
         for other, narrowed in other_actions(action, search):
             if job_ids := _matches(client, narrowed):
                 _say_action(client, other, narrowed, client.list_jobs(job_ids))
@@ -71,15 +73,14 @@ def _option(name: str, value: Any) -> Iterator[str]:
 
 def hint_at_skip(client: Client, job_ids: Sequence[int]) -> None:
     """After a cancellation that passed over these jobs."""
-    with if_available():
-        jobs = client.list_jobs(job_ids[:MAX_JOBS])
-        if failed := [str(j.id) for j in jobs if j.state is JobState.FAILED and not j.resolution]:
-            say(f"hint: To give up failed jobs, use {suggested('job skip', *failed)}.")
+    jobs = client.list_jobs(job_ids[:MAX_JOBS])
+    if failed := [str(j.id) for j in jobs if j.state is JobState.FAILED and not j.resolution]:
+        say(f"hint: To give up failed jobs, use {suggested('job skip', *failed)}.")
 
 
 def hint_at_other_pauses(client: Client, queue: str, resumed: str) -> None:
     """After a queue, key or tenant (`resumed`) was resumed: what is still paused."""
-    with if_available():
+    with suppress(NotPermitted):  # the role may operate the queue, but not monitor it
         if resumed != "queue" and (
             client.get_tenant_mode(queue).paused_until
             or any(one.is_paused for one in client.list_queues() if one.queue == queue)
@@ -95,7 +96,7 @@ def hint_at_other_pauses(client: Client, queue: str, resumed: str) -> None:
 
 def hint_at_held_jobs(client: Client, search: JobSearch) -> None:
     """After a key or tenant was resumed: its retries keep their delay, and dead letters stay."""
-    with if_available():
+    with suppress(NotPermitted):  # the role may operate the queue, but not monitor it
         for other, retrying in other_actions("retry", search):
             jobs = client.list_jobs(client.find_jobs(retrying, MAX_JOBS).job_ids)
             if any(job.run_at and job.run_at > datetime.now(UTC) for job in jobs):

@@ -12,7 +12,7 @@ import typer
 from pgbaton._serde.arguments import JobSearch
 from pgbaton._util.text import printable
 from pgbaton.cli._causes import cause_lines
-from pgbaton.cli._errors import if_available, say
+from pgbaton.cli._errors import say
 from pgbaton.cli._filters import found
 from pgbaton.cli._io import AsJson, Dsn, Queue, TextClient, client_of, print_json, print_rows
 from pgbaton.cli._text import Count
@@ -54,12 +54,14 @@ def show(
             if len(others) < history:
                 others += found(client, search, history - len(others), None, False).job_ids
         jobs = client.list_jobs([*(job for job in reversed(others) if job not in line), *line])
-        lock = None
-        with if_available(), connection.transaction():
-            lock = client.why_key_locked(queue, key)
+        lock = client.why_key_locked(queue, key)
         causes: list[WaitCause] = []
         if line and not as_json:
-            with if_available(), suppress(UnknownJob), connection.transaction():
+            # A monitor may not ask.
+            with (
+                suppress(psycopg.errors.InsufficientPrivilege, UnknownJob),
+                connection.transaction(),
+            ):
                 causes = client.wait_causes(line[0])
     is_lower_bound = info.waiting_count >= MAX_COUNTED
     if as_json:

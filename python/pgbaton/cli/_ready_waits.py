@@ -4,12 +4,8 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from pgbaton.cli._errors import if_available
 from pgbaton.client import Client
 
 
 def ready_waits(client: Client, queue: str | None = None) -> dict[str, timedelta | None]:
-    """Empty if unavailable. Callers then show the job's age, under another heading."""
-    with if_available():
-        return {row.queue: row.wait for row in client.ready_waits(queue)}
-    return {}
+    return {row.queue: row.wait for row in client.ready_waits(queue)}

@@ -153,7 +153,7 @@ def _queues(client: Client) -> str:
     table = _table(
         [
             "queue", "ready", "running", "failed", "waiting", "retrying", "scheduled",
-            "blocked keys", "ready for" if waits else "age of next job",
+            "blocked keys", "ready for",
         ],
         [
             (
@@ -165,7 +165,7 @@ def _queues(client: Client) -> str:
                 q.retrying + q.recovered,
                 q.scheduled,
                 q.blocked_keys,
-                waits.get(q.queue) if waits else q.oldest_ready_age,
+                waits.get(q.queue),
             )
             for q in busy
         ],

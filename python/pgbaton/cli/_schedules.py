@@ -9,7 +9,7 @@ from typing import Annotated, Any, TypeAlias
 import typer
 
 from pgbaton._client.sync.prior_state import is_schedule_paused
-from pgbaton.cli._errors import fail, if_available, say
+from pgbaton.cli._errors import fail, say
 from pgbaton.cli._io import (
     AsJson,
     Dsn,
@@ -82,9 +82,7 @@ def create(
 def list_(dsn: Dsn = "", as_json: AsJson = False) -> None:
     """All schedules: when each runs next and what it did last."""
     with client_of(dsn) as client:
-        rows, outcomes = client.list_schedules(), []
-        with if_available():
-            outcomes = client.schedule_outcomes()
+        rows, outcomes = client.list_schedules(), client.schedule_outcomes()
     columns = [
         "name",
         "queue",

@@ -252,11 +252,11 @@ class Screen:
                 ),
                 number(self._rates.of(row.queue, "enqueued")),
                 number(self._rates.of(row.queue, "completed")),
-                duration(self._waits.get(row.queue) if self._waits else row.oldest_ready_age),
+                duration(self._waits.get(row.queue)),
             ]
             for row in self._queues
         ]
-        wait = Column("oldest" if self._waits else "job age", 5)
+        wait = Column("oldest", 5)
         return self._listing([*QUEUE_COLUMNS, wait], rows, on_keys=False)
 
     def _key_listing(self) -> Listing:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from rich.text import Text
 
 from pgbaton._util.text import printable
-from pgbaton.cli._errors import if_available
 from pgbaton.cli._text import duration, one_line
 from pgbaton.client import Client
 from pgbaton.models import SlotUsage
@@ -15,10 +14,8 @@ MAX_LINES = 3
 
 def busy_slots(client: Client) -> list[SlotUsage]:
     """The groups of workers that run the most jobs, after any that are stalled."""
-    with if_available():
-        busy = [usage for usage in client.slot_usage() if usage.used_slots]
-        return sorted(busy, key=lambda one: (not one.is_stalled, -one.used_slots))[:MAX_LINES]
-    return []
+    busy = [usage for usage in client.slot_usage() if usage.used_slots]
+    return sorted(busy, key=lambda one: (not one.is_stalled, -one.used_slots))[:MAX_LINES]
 
 
 def slots_line(usage: SlotUsage) -> Text:

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from pgbaton.cli._actions import command_of
-from pgbaton.cli._errors import if_available
 from pgbaton.client import Client
 from pgbaton.errors import UnknownJob
 from pgbaton.models import ListedJob, WaitCause
@@ -23,13 +22,12 @@ def slow_down(client: Client, jobs: Sequence[ListedJob]) -> str | None:
     """The advice if the server finds overload in one of the commonest errors of these jobs."""
     job_with = {job.error_message: job.id for job in jobs}
     errors = Counter(job.error_message for job in jobs if job.error_message)
-    with if_available():
-        for error, _ in errors.most_common(MAX_ERRORS):
-            with suppress(UnknownJob):
-                for cause in filter(is_throttled, client.wait_causes(job_with[error])):
-                    return (
-                        "Errors point to a rate limit, which running all these jobs now would"
-                        " exceed again. Slow the queue down with"
-                        f" {command_of(cause.action, cause.arguments)}"
-                    )
+    for error, _ in errors.most_common(MAX_ERRORS):
+        with suppress(UnknownJob):
+            for cause in filter(is_throttled, client.wait_causes(job_with[error])):
+                return (
+                    "Errors point to a rate limit, which running all these jobs now would"
+                    " exceed again. Slow the queue down with"
+                    f" {command_of(cause.action, cause.arguments)}"
+                )
     return None

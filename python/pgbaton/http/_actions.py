@@ -8,7 +8,6 @@ from datetime import datetime, timedelta
 from functools import wraps
 from typing import Any
 
-import psycopg
 from starlette.datastructures import QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -151,7 +150,7 @@ async def act_on_all(request: Request) -> Response:
 
 async def other_action(client: AsyncClient, action: str, search: JobSearch) -> Any:
     """The action that would apply to matching jobs in other states, or None."""
-    with suppress(NotPermitted, psycopg.errors.InsufficientPrivilege):
+    with suppress(NotPermitted):  # the role may operate the queue, but not monitor it
         for other, narrowed in other_actions(action, search):
             after = None
             for _ in range(MAX_SEARCH_CALLS):

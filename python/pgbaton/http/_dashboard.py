@@ -21,7 +21,7 @@ from pgbaton.http._rights import rights_of
 from pgbaton.http._routes import Route
 from pgbaton.http._search import search_of
 from pgbaton.http._state import state_of
-from pgbaton.http._watch import for_browser, rows_or_error
+from pgbaton.http._watch import for_browser
 from pgbaton.models import JobState
 
 STATIC = Path(__file__).parent / "static"
@@ -53,8 +53,8 @@ async def job(request: Request) -> Response:
     dependencies = await client.job_dependencies(wanted, MAX_DEPENDENCIES)
     related = {other for edge in dependencies for other in (edge.job_id, edge.waits_for)}
     types = await client.list_jobs(sorted(related)) if related else []
-    deadlines = (await rows_or_error(client.job_deadlines([wanted]))).get("rows")
-    changes = (await rows_or_error(client.payload_changes(wanted))).get("rows", [])
+    deadlines = await client.job_deadlines([wanted])
+    changes = await client.payload_changes(wanted)
     causes: list[Any] | None = None
     policy: str | None = None
     failed_at: datetime | None = None
@@ -145,7 +145,7 @@ async def schedules(request: Request) -> Response:
     """GET /ui/schedules"""
     client = state_of(request).client
     rows = await client.list_schedules()
-    found = (await rows_or_error(client.schedule_outcomes())).get("rows", [])
+    found = await client.schedule_outcomes()
     bad = {one.name: for_browser(one) for one in found if one.expired_runs or one.state == "failed"}
     return answer(
         [shown(row) | ({"outcome": bad[row.name]} if row.name in bad else {}) for row in rows]

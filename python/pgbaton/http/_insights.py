@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any
@@ -84,9 +83,7 @@ async def key(request: Request) -> Response:
     attempts = await client.job_attempts(int(holder[0]["id"]), MAX_ATTEMPTS) if holder else []
     first = [info.holder_id] if info.holder_id is not None else info.waiting_ids[:1]
     causes = await causes_of(client, first[0]) if first else None
-    locked = None
-    with suppress(psycopg.errors.InsufficientPrivilege):
-        locked = await client.why_key_locked(info.queue, info.singleton_key)
+    locked = await client.why_key_locked(info.queue, info.singleton_key)
     return answer(
         {
             "key": for_browser(info),
@@ -127,14 +124,12 @@ async def overview(request: Request) -> Response:
     return answer(for_browser(found))
 
 
-async def _tenants(client: AsyncClient, queue: str, after: str | None) -> dict[str, Any] | None:
-    """One page; None if the role may not ask."""
-    try:
-        mode = await client.get_tenant_mode(queue)
-        rows = await client.list_tenants(queue, after, MAX_TENANTS + 1) if mode.has_tenants else []
-    except psycopg.errors.InsufficientPrivilege:
-        return None
+async def _tenants(client: AsyncClient, queue: str, after: str | None) -> dict[str, Any]:
+    """One page."""
+    mode = await client.get_tenant_mode(queue)
+    rows = await client.list_tenants(queue, after, MAX_TENANTS + 1) if mode.has_tenants else []
     page = rows[:MAX_TENANTS]
+    # These counts read jobs and may time out, which should not cost the page its tenants.
     failures = (await rows_or_error(failures_of(client, queue, page, after))).get("rows")
     return {
         "mode": mode,

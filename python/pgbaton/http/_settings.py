@@ -83,14 +83,18 @@ class Settings:
     def __post_init__(self) -> None:
         object.__setattr__(self, "dsn", checked(self.dsn))
 
-    def caller_of(self, token: str | bytes | None) -> Caller | None:
-        """The caller with this token; None if the token is unknown."""
+    def caller_of(self, token: bytes | None) -> Caller | None:
+        """The caller with this token; None if the token is unknown.
+
+        Raises:
+            TypeError: the token is a str.
+        """
+        if isinstance(token, str):
+            raise TypeError("token must be bytes, as in the request's header, not str")
         if self.callers is None:
             return self.anyone
         if token is None:
             return None
-        if isinstance(token, str):
-            token = token.encode()
         return self.callers.get(hashlib.sha256(token).hexdigest())
 
 

@@ -57,12 +57,10 @@ def checked(options: Mapping[str, str], use: Use) -> dict[str, str]:
     """The options by their lower-case names.
 
     Raises:
-        ValueError: one that does not exist here, with the nearest that does; a path to read.
+        ValueError: one that does not exist here, with the nearest that does; a path.
     """
     given = {name.lower(): value for name, value in options.items()}
     known = {option.name.lower(): option.name for option in OPTIONS if use in option.uses}
-    if use in BOTH_WRITES:
-        given.pop("path", None)  # cannot be mistaken for the queue, which a write requires
     refuse_path(given)
     for name in sorted(set(given) - set(known) - SPARKS_OWN):
         raise ValueError(f'there is no option "{name}" for {use}: {_advice(name, known, use)}')
@@ -70,11 +68,11 @@ def checked(options: Mapping[str, str], use: Use) -> dict[str, str]:
 
 
 def refuse_path(given: Mapping[str, str]) -> None:
-    """Raises ValueError for a path passed to `load`."""
+    """Raises ValueError for a path passed to `load`, `save` or `start`."""
     for name in ("path", "paths"):
         if name in given:
             raise ValueError(
-                f'a read takes no path, but got "{given[name]}": use the options dsn and queue'
+                f'pgbaton takes no path, but got "{given[name]}": use the options dsn and queue'
             )
 
 

@@ -318,6 +318,9 @@ def test_jobs_are_retried_by_filter_cancelled_and_deleted(run: Command, client: 
         "passed_over": 0,
     }
     waiting = client.enqueue_batch("mail", range(3), tags=["t"])
+    refused = run("job", "cancel", waiting[0], "--tag", "t", "--yes")
+    assert (refused.exit_code, "not both" in refused.stderr) == (2, True)
+    assert {client.get_job(job).state for job in waiting} == {"pending"}
     outcome = run.json("job", "cancel", waiting[0], 10**15, "--yes")
     assert outcome == {"cancelled_job_ids": waiting[:1], "unknown_job_ids": [10**15]}
     assert run.json("job", "delete", waiting[1], "--yes") == {"deleted": 1}

@@ -73,7 +73,8 @@ def test_a_job_that_ran_twice_is_found_with_its_first_worker(run, client, warm):
         client.complete_job(job.id, None, job.lease_token)
     for option in ("--lost-lease", "--min-attempts=2"):
         assert [job["id"] for job in run.json("job", "list", option)["jobs"]] == [twice]
-    assert run.json("job", "show", twice)["lost_attempts"][0]["worker_id"] == "frozen"
+    attempts = run.json("job", "show", twice)["attempts"]
+    assert [one["worker_id"] for one in attempts if one["outcome"] == "lost"] == ["frozen"]
     assert re.search("attempt 1: lost, .* ago, after .*, by frozen", run.out("job", "show", twice))
 
 

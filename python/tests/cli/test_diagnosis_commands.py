@@ -14,8 +14,6 @@ from rich.cells import cell_len
 
 from pgbaton import Client
 
-OPTIONAL = "ready_waits job_type_stats why_key_locked payload_changes"
-
 
 def listed_by(run, said):
     words = shlex.split(re.findall("`pgbaton (job list[^`]*)`", said)[0])
@@ -109,23 +107,17 @@ def test_audit_shows_each_changed_setting(run, client):
 
 
 @pytest.mark.slow
-def test_commands_work_without_the_optional_functions(run, client, dsn, warm):
-    hide = "revoke execute on function pgbaton.{0} from pgbaton_monitor"
-    restore = "grant execute on function pgbaton.{0} to pgbaton_monitor"
+def test_a_monitor_can_use_the_reading_commands(run, client, dsn):
     job = fail_one(client)
     monitor = make_conninfo(dsn, options="-c role=pgbaton_monitor")
     expected = {
-        "stats": "oldest ready age",
-        "top": "job age",
-        "report --out -": "age of next job",
+        "stats": "ready for",
+        "top": "oldest",
+        "report --out -": "ready for",
         "metrics --once": "pgbaton_up 1",
         "key show orders k": "printer on fire",
         f"job show {job}": "printer on fire",
     }
-    warm.get().execute(";".join(map(hide.format, OPTIONAL.split())))
-    try:
-        for command, text in expected.items():
-            assert text in run.out(*command.split(), "--dsn", monitor)
-        assert run("doctor", "--dsn", monitor).exit_code == 3
-    finally:
-        warm.get().execute(";".join(map(restore.format, OPTIONAL.split())))
+    for command, text in expected.items():
+        assert text in run.out(*command.split(), "--dsn", monitor)
+    assert run("doctor", "--dsn", monitor).exit_code == 3

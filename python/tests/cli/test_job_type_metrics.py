@@ -50,17 +50,16 @@ def test_a_timeout_omits_the_series_and_is_not_repeated_at_once():
     assert client.job_type_stats.call_count == 1
 
 
-def test_a_refused_function_does_not_abort_the_callers_transaction(client, dsn):
+def test_a_timeout_does_not_abort_the_callers_transaction(client, dsn, monkeypatch):
     with psycopg.connect(dsn) as conn:
-        conn.execute(
-            "revoke execute on function pgbaton.ready_waits, pgbaton.job_type_stats"
-            " from pgbaton_monitor; set local role pgbaton_monitor"
-        )
-        try:
-            reading = Collector(Client(connection=conn)).read()
-        finally:
-            conn.rollback()
-    assert (len(reading.live), reading.waits, reading.job_types) == (2, [], {})
+
+        def time_out(*args, **kwargs):
+            conn.execute("set local statement_timeout = 1")
+            conn.execute("select pg_sleep(10)")
+
+        monkeypatch.setattr(Client, "job_type_stats", time_out)
+        reading = Collector(Client(connection=conn)).read()
+    assert (len(reading.live), reading.job_types) == (2, {})
 
 
 def test_the_mean_of_several_types_is_weighted():

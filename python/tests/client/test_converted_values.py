@@ -1,14 +1,10 @@
 """Values that are converted instead of refused, such as a number as a key."""
 
-import hashlib
-import json
-
 import pytest
 from typer.testing import CliRunner
 
 from pgbaton import Client
 from pgbaton.cli import app
-from pgbaton.http import Caller, Settings
 
 
 def test_enqueue_jobs_converts_the_fields_of_a_job(conn):
@@ -33,20 +29,3 @@ def test_job_lines_may_have_numeric_keys(dsn, conn):
     command = ["enqueue", "orders", "--jobs", "--lines", "-", "--dsn", dsn]
     ids = CliRunner().invoke(app, command, input=lines).stdout.split()
     assert [client.get_job(int(job)).singleton_key for job in ids] == ["7", "7.0"]
-
-
-def test_job_cancel_takes_ids_and_tags_together(dsn, conn):
-    client = Client(connection=conn)
-    client.create_queue("mail")
-    named, tagged, _ = (client.enqueue_job("mail", tags=[tag]) for tag in "abc")
-    command = ["job", "cancel", str(named), "--tag", "b", "--yes", "--json", "--dsn", dsn]
-    assert CliRunner().invoke(app, [*command, "--queue", "mail"]).exit_code == 2
-    outcome = json.loads(CliRunner().invoke(app, command).stdout)
-    assert outcome == {"cancelled_job_ids": [named, tagged], "unknown_job_ids": []}
-
-
-def test_a_token_may_be_str_or_bytes():
-    caller = Caller("shop")
-    settings = Settings("", callers={hashlib.sha256("clé".encode()).hexdigest(): caller})
-    assert settings.caller_of("clé") is settings.caller_of("clé".encode()) is caller
-    assert settings.caller_of("other") is None

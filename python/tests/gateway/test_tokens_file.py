@@ -1,10 +1,11 @@
 """What a tokens file may contain."""
 
+import hashlib
 import json
 
 import pytest
 
-from pgbaton.http import read_tokens
+from pgbaton.http import Settings, read_tokens
 from pgbaton.http._settings import Caller
 
 DIGEST = "a" * 64
@@ -27,3 +28,12 @@ def test_a_file_saved_on_windows(tmp_path, encoding):
         f'\n[shop]\nsha256 = "{DIGEST.upper()}"\nrole = "köln"', encoding, newline="\r\n"
     )
     assert read_tokens(file) == {DIGEST: Caller("shop", "köln")}
+
+
+def test_a_token_is_looked_up_as_bytes():
+    caller = Caller("shop")
+    settings = Settings("", callers={hashlib.sha256("clé".encode()).hexdigest(): caller})
+    assert settings.caller_of("clé".encode()) is caller
+    assert settings.caller_of(b"other") is None
+    with pytest.raises(TypeError, match="token must be bytes"):
+        settings.caller_of("clé")

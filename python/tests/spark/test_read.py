@@ -254,7 +254,7 @@ def test_bad_options_are_named(spark: SparkSession, dsn: str, queues: None) -> N
             JobReader(options, finished)
     register(spark)
     for given in ("/data/jobs", ["a", "b"]):
-        with pytest.raises(Exception, match="a read takes no path"):
+        with pytest.raises(Exception, match="pgbaton takes no path"):
             spark.read.format("pgbaton").option("dsn", dsn).load(given)
     with pytest.raises(Exception, match='there is no column "nope", only id, queue'):
         read(spark, dsn, columns="id,nope")

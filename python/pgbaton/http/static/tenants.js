@@ -14,18 +14,17 @@ export function resetTenants() {
 }
 
 export function showTenants(queue, found) {
-  const pausedUntil = found?.mode.paused_until ?? null;
+  const pausedUntil = found.mode.paused_until;
   $("#queue-snoozed").hidden = pausedUntil === null;
   if (pausedUntil !== null) setText($("#queue-snoozed"), `A handler has paused this queue. It resumes ${relative(pausedUntil)}.`);
-  $("#queue-tenants").hidden = !found?.mode.has_tenants;
-  if (found === null) return;
+  $("#queue-tenants").hidden = !found.mode.has_tenants;
   next = found.next;
   $("#queue-tenants .quiet").hidden = found.rows.length > 0;
   $("#queue-tenants .tools").hidden = next === null && starts.length === 0;
   $("#tenants-previous").disabled = starts.length === 0;
   $("#tenants-next").disabled = next === null;
   const failures = new Map(found.failures?.map((one) => [one.name, one]));
-  const none = found.failures ? { retrying: 0, failed: 0 } : {}; // unknown to a role that may not read them
+  const none = found.failures ? { retrying: 0, failed: 0 } : {}; // unknown if counting them failed
   const cut = new Map(Object.entries(found.lower_bounds));
   const rows = found.rows.map((tenant) => ({ ...tenant, ...(failures.get(tenant.name) ?? none), cut: cut.get(tenant.name) ?? [], queue }));
   $("#tenants-cut").hidden = cut.size === 0 && !rows.some((tenant) => tenant.is_lower_bound);
