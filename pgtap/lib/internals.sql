@@ -371,5 +371,5 @@ returns table (queue text, kind text, detail text)
 language sql volatile
 as $$
     select n.queue, n.kind, concat_ws(' ', n.headline || '.', n.cause, n.error, n.detail, n.advice, n.action)
-    from pgbaton._health_notes(pgbaton._now(), null) as n
+    from pgbaton._find_long_waits(pgbaton._now(), null) as n
 $$;

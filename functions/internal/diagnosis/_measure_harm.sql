@@ -22,7 +22,7 @@ begin
         )])) as f
         where c.status <> 'ok'
         union all
-        select * from pgbaton._health_notes(at, queue_ids)
+        select * from pgbaton._find_long_waits(at, queue_ids)
         union all
         select * from pgbaton._find_failures(attempts, at)
         union all

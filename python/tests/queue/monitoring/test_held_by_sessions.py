@@ -42,7 +42,7 @@ def health(db: Session) -> str:
 def notes(db: Session) -> list[str]:
     return db.one(
         "select array(select concat_ws(' ', kind || ':', headline, cause, detail)"
-        " from pgbaton._health_notes(pgbaton._now(), null))"
+        " from pgbaton._find_long_waits(pgbaton._now(), null))"
     )
 
 

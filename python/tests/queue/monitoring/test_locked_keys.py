@@ -53,7 +53,7 @@ def test_the_holder_and_all_who_wait_are_named(db: Session, open_session, key):
 def test_health_says_who_waits(db: Session, open_session):
     holder, waiters = open_session(), [open_session(), open_session()]
     snapshot = "select detail from pgbaton.health() where check_name = 'oldest snapshot'"
-    notes = "select queue, kind, n::text from pgbaton._health_notes(pgbaton._now(), null) as n"
+    notes = "select queue, kind, n::text from pgbaton._find_long_waits(pgbaton._now(), null) as n"
     db.rows(ENQUEUE)
     with Clock(db.conn) as clock:
         holder.begin()

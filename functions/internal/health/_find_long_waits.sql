@@ -1,5 +1,5 @@
 -- Long waits that fail no check of health(), because they may be intended. queue_ids: null for all queues.
-create or replace function pgbaton._health_notes(at timestamptz, queue_ids integer[])
+create or replace function pgbaton._find_long_waits(at timestamptz, queue_ids integer[])
 returns setof pgbaton.finding
 language plpgsql stable
 as $$
