@@ -21,10 +21,9 @@ from pgbaton import (
 )
 from pgbaton.testing import run_jobs
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("kind", [*KINDS, "key batch", "run_jobs"])
+@pytest.mark.slow
 def test_each_outcome_stores_the_progress_for_the_next_attempt(dsn, client, kind):
     ids = client.enqueue_batch("orders", ["returns", "fails"], ["a", "a"])
     worker = Worker(dsn, key_batch_size=1 + (kind == "key batch"))
@@ -34,6 +33,7 @@ def test_each_outcome_stores_the_progress_for_the_next_attempt(dsn, client, kind
     assert seen == [("completed", 2, 3, "saving"), ("failed", 2, 3, "saving")]
 
 
+@pytest.mark.slow
 def test_a_coroutine_awaits_its_progress(dsn, client):
     worker, seen = Worker(dsn), []
     client.enqueue_job("mail", max_attempts=2)
@@ -48,6 +48,7 @@ def test_a_coroutine_awaits_its_progress(dsn, client):
     assert seen == [Progress(), Progress(5, "reading", 7)]
 
 
+@pytest.mark.slow
 def test_the_current_job_of_a_list_shares_the_progress_of_its_first(dsn, client):
     worker, job_id, seen = Worker(dsn), client.enqueue_job("mail"), []
 
@@ -62,6 +63,7 @@ def test_the_current_job_of_a_list_shares_the_progress_of_its_first(dsn, client)
     assert client.get_job(job_id).events_count == 9
 
 
+@pytest.mark.slow
 def test_a_handler_that_completes_its_own_job_keeps_its_progress(dsn, client):
     worker, job_id = Worker(dsn), client.enqueue_job("mail")
 
@@ -75,6 +77,7 @@ def test_a_handler_that_completes_its_own_job_keeps_its_progress(dsn, client):
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.slow
 def test_a_stop_hands_the_job_over_without_using_an_attempt(dsn, client, tmp_path, kind):
     job_id = client.enqueue_job("mail", str(tmp_path / "began"), max_attempts=1)
     worker = Worker(dsn, shutdown_timeout=timedelta(hours=1))
@@ -117,6 +120,7 @@ def test_a_test_can_stop_the_worker_after_a_step(client):
     assert steps == [(first, 0), (first, 1), (second, 0), (second, 1)]
 
 
+@pytest.mark.slow
 def test_an_answer_that_a_process_did_not_read_disturbs_no_other_job(dsn, client):
     register(worker := Worker(dsn, capacity=1), "mail", "process", interrupted_while_asking)
     ids = client.enqueue_batch("mail", ["a", "b"])
@@ -130,6 +134,7 @@ REFUSING = """
 """
 
 
+@pytest.mark.slow
 def test_a_refused_progress_loses_no_outcome(own_dsn, caplog):
     error, logged = ("no such character", "22P05"), "the progress of job"
     worker = Worker(own_dsn)
@@ -148,6 +153,7 @@ def test_a_refused_progress_loses_no_outcome(own_dsn, caplog):
     assert (counts.completed, counts.retried, logged in caplog.text) == (1, 1, True)
 
 
+@pytest.mark.slow
 def test_the_import_of_the_guide_resumes_after_each_deployment(dsn, client, tmp_path, monkeypatch):
     monkeypatch.setenv("PGBATON_DSN", dsn)
     page = (_assemble.source_root() / "docs/long-jobs.md").read_text("utf-8")
