@@ -128,7 +128,9 @@ def savepoint(using: str) -> AbstractContextManager[Any]:
 
 def what_to_run(error: IncompatibleServer, using: str) -> str:
     """Describes the problem and what fixes it in a Django project."""
-    problem = str(error).partition(": run ")[0]
+    problem, _, command = str(error).partition(": run ")
+    if not command:  # the package is the older one
+        return problem
     if "is not installed" in problem and has_no_migrations():
         return f"{problem}: MIGRATION_MODULES turns its migrations off, so run pgbaton install"
     if "is not installed" in problem and using in MIGRATING:

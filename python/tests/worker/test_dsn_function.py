@@ -69,7 +69,7 @@ def test_a_lasting_failure_is_logged_at_intervals(monkeypatch, caplog, interval,
 
     async def main():
         settings = WorkerInternals(Worker()).settings
-        await database.Database(settings, EventLog("w")).retrying(call)
+        await database.Database(settings, EventLog("w"), pytest.fail).retrying(call)
 
     asyncio.run(main())
     assert caplog.text.count("the dsn function failed: KeyError('sealed')") == warnings

@@ -43,7 +43,7 @@ class Renewer:
     """Renews after a third of a lease, on a spare connection if the main one does not answer."""
 
     def __init__(self, context: Context, on_lost: Callable[[Slot], None]) -> None:
-        self.spare = Database(context.settings, context.log)
+        self.spare = Database(context.settings, context.log, context.fail)
         self._context = context
         self._on_lost = on_lost
         self._loop = asyncio.get_running_loop()

@@ -31,8 +31,8 @@ class Context:
         self.app = app
         self.lifecycle = lifecycle
         self.log = EventLog(settings.worker_id)
-        self.database = Database(settings, self.log)
-        self.timer_database = Database(settings, self.log)
+        self.database = Database(settings, self.log, self.fail)
+        self.timer_database = Database(settings, self.log, self.fail)
         """Connected only while timers are slow."""
         self.slots = Slots(settings)
         self.pauses = Pauses()

@@ -32,10 +32,17 @@ from pgbaton._runtime.settings import Settings
 from pgbaton._runtime.shared.log import EventLog
 from pgbaton._util.alarm import Alarm
 from pgbaton._util.jitter import uniform
+from pgbaton._util.text import sentence
+from pgbaton.errors import IncompatibleServer
 
 T = TypeVar("T")
 DSN_LOG_INTERVAL = 10.0
 """Seconds between two warnings about a dsn function that keeps failing."""
+MISSING = (
+    psycopg.errors.InvalidSchemaName,
+    psycopg.errors.UndefinedColumn,
+    psycopg.errors.UndefinedFunction,
+)
 
 
 class Database(OwnConnection):
@@ -43,7 +50,10 @@ class Database(OwnConnection):
 
     _pings = False
 
-    def __init__(self, settings: Settings, log: EventLog) -> None:
+    def __init__(
+        self, settings: Settings, log: EventLog, fail: Callable[[Exception], None]
+    ) -> None:
+        """`fail` stops the worker with an error."""
         super().__init__(checked(settings.dsn))
         self.client = AsyncClient(pool=self)
         self.client._jsonb_loader = settings.jsonb_loader
@@ -51,6 +61,7 @@ class Database(OwnConnection):
         self.login = ""
         self.on_notice: Callable[[Diagnostic], None] = lambda notice: None
         self._log = log
+        self._fail = fail
         self._warned: set[str] = set()
         self._call_timeout = self._timeout = settings.call_timeout.total_seconds()
         self._in_use = asyncio.Lock()
@@ -77,6 +88,10 @@ class Database(OwnConnection):
                 if str(error) == NO_RESPONSE:
                     message = f"is closing its connection: {error}"
                     self._log.worker(logging.WARNING, "lost database", message)
+                raise
+            except MISSING as error:
+                if error.diag.context is None:  # the call itself, not a statement inside it
+                    self._fail(_incompatible(error))
                 raise
             finally:
                 self._call_began = None
@@ -178,3 +193,12 @@ class Database(OwnConnection):
         if self._connection is not None:
             self._connection.give_up()
         self._start_timer(0.1)
+
+
+def _incompatible(error: psycopg.Error) -> IncompatibleServer:
+    problem = IncompatibleServer(
+        "the database no longer has a call of this worker, so restart it with the package of the"
+        f" database's version: {sentence(error)}"
+    )
+    problem.__cause__ = error
+    return problem
