@@ -1,4 +1,5 @@
 -- Only calls of format 2 read this sequence.
+-- locks: grant_seq
 do $$
 begin
     if exists (select from pg_extension where 'pgbaton.grant_seq'::regclass = any (extconfig)) then

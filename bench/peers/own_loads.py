@@ -28,7 +28,7 @@ alter table plain_job
 
 
 def make_plain_table(conn: Connection) -> None:
-    """A table with the columns and indexes of pgbaton.job, not partitioned."""
+    """A table with the columns and indexes of pgbaton.job."""
     conn.execute(PLAIN_TABLE)
 
 

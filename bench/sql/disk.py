@@ -42,8 +42,7 @@ def size(conn: Connection) -> int:
     conn.execute("vacuum")
     [[total]] = conn.execute(
         "select sum(pg_total_relation_size(oid)) from pg_class"
-        " where relnamespace = 'pgbaton'::regnamespace"
-        " and regexp_replace(relname, '_default$', '') = any (%s)",
+        " where relnamespace = 'pgbaton'::regnamespace and relname = any (%s)",
         [RETAINED],
     ).fetchall()
     return int(total)

@@ -57,8 +57,7 @@ LOCKS = """
 """
 TABLES = """
     select c.relname from pg_class as c
-    where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p')
-        and not c.relispartition
+    where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
     order by 1
 """
 

@@ -25,7 +25,7 @@ begin
         union all
         -- Finds a few retries at the end of a long backlog.
         select s.queue_id, s.lo, s.state, s.attempt, s.extra_attempts, s.changed_at, s.run_at, s.hi - s.lo + 1
-        from (select n.job_id from pgbaton.job_error_default as n order by n.failed_at desc limit 1000) as e
+        from (select n.job_id from pgbaton.job_error as n order by n.failed_at desc limit 1000) as e
         cross join lateral (
             select n.* from pgbaton.span as n where pgbaton._covers(n.lo, n.hi, e.job_id) order by n.lo desc limit 1
         ) as s

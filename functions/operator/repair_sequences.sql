@@ -61,7 +61,7 @@ begin
                 ), 0),
                 ('pgbaton.lane_id_seq', greatest(
                     (select greatest(max(l.id), -min(l.id)) from pgbaton.lane as l),
-                    (select greatest(max(h.lane_id), -min(h.lane_id)) from pgbaton.job_history_default as h)
+                    (select greatest(max(h.lane_id), -min(h.lane_id)) from pgbaton.job_history as h)
                 ), 0),
                 ('pgbaton.audit_id_seq', (select max(a.id) from pgbaton.audit as a), 0),
                 ('pgbaton.permit_seq', greatest(

@@ -57,8 +57,7 @@ where
         else n.state in ('pending', 'retry', 'unknown_retry') and n.facts ->> 'run_at' is null
     end;
 
--- All that a refused call must leave alone, as one value. In PL/pgSQL: an SQL function keeps its plan, which may name a
--- partition that was dropped meanwhile.
+-- All that a refused call must leave alone, as one value.
 create or replace function tap.world()
 returns jsonb
 language plpgsql volatile
@@ -86,14 +85,9 @@ begin
 end;
 $$;
 
--- The stored jobs, live or not, whatever the role may see, and the partition of each.
+-- The stored jobs, live or not, whatever the role may see.
 create or replace view tap.stored_job as
-select
-    j.id, q.name as queue, j.singleton_key, j.payload, j.day,
-    (
-        select c.relname::text from pg_class as c
-        where c.oid = j.tableoid
-    ) as stored_in
+select j.id, q.name as queue, j.singleton_key, j.payload, j.day
 from pgbaton.job as j
 left join pgbaton.lane as l on j.lane_id = l.id
 left join pgbaton.queue as q on l.queue_id = q.id;

@@ -46,7 +46,7 @@ declare
 begin
     for v_table in
         select c.relname from pg_class as c
-        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p') and not c.relispartition
+        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
         order by c.relname
     loop
         execute format('select md5(string_agg(t::text, '';'' order by t::text)) from pgbaton.%I as t', v_table) into v_digest;

@@ -55,7 +55,7 @@ _COMMENT_ON = re.compile(r"^comment on (\w+) (\S+) is\s+'((?:[^']|'')*)';", re.M
 _LINE_COMMENT = re.compile(r"^ *--.*", re.MULTILINE)
 _LOCKS = re.compile(r"^-- locks: (.*)", re.MULTILINE)
 _APPLY = re.compile(r"^-- apply: (.*)\n", re.MULTILINE)
-_APPLY_MODES = ("always", "concurrently", "never", "unless replicated")
+_APPLY_MODES = ("always", "before the locks", "concurrently", "never", "unless replicated")
 _INDEX = re.compile(
     r"^create (?P<kind>(?:unique )?index) if not exists (?P<name>\w+)"
     r" (?P<definition>on pgbaton\.(?P<relation>\w+) [^;]+);",
@@ -357,23 +357,25 @@ def _upgrade_body(root: Path, *, is_extension: bool) -> str:
     def step(name: str, **more: str) -> str:
         return _template(root, f"upgrade/{name}", **values, **more)
 
-    def run(scripts: dict[str, str]) -> list[str]:
+    def run(scripts: dict[str, str], *modes: str) -> list[str]:
         return [
             step("script", script=name, mode=mode, source=source)
             for name, text in scripts.items()
             for mode, source in _sections(name, text)
-            if mode != "never"
+            if mode in modes
         ]
 
     parts = [
         step("begin"),
         step("check_indexes"),
         _revoke_stray_grants(root),
+        step("pending"),
+        *run(migrations, "before the locks"),
         step("lock"),
         step("invalid_indexes"),
-        *run(migrations),
+        *run(migrations, "always", "concurrently", "unless replicated"),
         step("functions"),
-        *run(replayed),
+        *run(replayed, "always"),
         step("comments"),
     ]
     last = [

@@ -166,7 +166,7 @@ usage: from _tenant_capacity. Without ring_id it is a joint turn, and lane_id is
 
 -- The predicates end in "is true", so that no index on lane_id can compete with these two.
 -- Retention and samples read the history of all tenants of a queue as if it were one lane.
-create index job_history_tenants_idx on pgbaton.job_history_default (queue_id, finished_at, lo)
+create index job_history_tenants_idx on pgbaton.job_history (queue_id, finished_at, lo)
 where (lane_id < 0) is true;
 -- Sweeps: the lanes of tenants whose watermark rose since the last one.
 create index watermark_tenants_idx on pgbaton.watermark (below_xid) where (lane_id < 0) is true;

@@ -1,33 +1,19 @@
--- Finds the pending scripts and takes every exclusive lock that they declare, before anything is changed.
+-- Takes every exclusive lock that the pending scripts declare, before anything is changed.
 -- Other transactions lock tables in any order. So only the first lock is awaited for long, while nothing is held; the
 -- others must follow before any session behind us checks for a deadlock. Otherwise all are released, and the next
 -- attempt starts with the one that was busy.
 do $$
 declare
-    v_checksums constant jsonb := '@checksums@';
     v_locks constant jsonb := '@locks@';
-    v_applied constant jsonb := current_setting('pgbaton.applied_scripts');
+    v_pending constant text[] := current_setting('pgbaton.pending_scripts');
     v_timeout constant text := current_setting('lock_timeout');
     v_give_up_at constant timestamptz := clock_timestamp() + 6 * v_timeout::interval;
-    v_pending text[];
     v_relations regclass[];
     v_relation regclass;
     v_deadline timestamptz;
     v_open text[];
     v_sessions text[];
 begin
-    v_pending := array(
-        select s.key from jsonb_each(v_checksums) as s
-        where not v_applied ? s.key or (s.key like 'replay/%' and v_applied -> s.key <> s.value)
-    );
-    -- A migration may drop a view or trigger that is in its way: the script that locks the same relation restores it.
-    v_pending := v_pending || array(
-        select s.key from jsonb_each(v_locks) as s
-        where s.key like 'replay/%' and s.value ?| array(
-            select jsonb_array_elements_text(v_locks -> p.script) from unnest(v_pending) as p (script)
-        )
-    );
-    perform set_config('pgbaton.pending_scripts', v_pending::text, true);
     v_relations := array(
         select c.oid
         from unnest(v_pending) as p (script)
@@ -42,13 +28,13 @@ begin
         v_open := array(select l.virtualtransaction from pg_locks as l where l.granted);
         begin
             foreach v_relation in array v_relations loop
-                if (select c.relkind from pg_class as c where c.oid = v_relation) = 'v' then
-                    -- Changes nothing. LOCK TABLE would also lock every table that the view reads.
-                    execute format('alter view %s owner to current_user', v_relation);
+                if (select c.relkind from pg_class as c where c.oid = v_relation) in ('v', 'S') then
+                    -- Changes nothing. LOCK TABLE refuses a sequence, and would lock every table that a view reads.
+                    execute format('alter table %s owner to current_user', v_relation);
                 else
                     execute format('lock table only %s in access exclusive mode', v_relation);
                     perform set_config('lock_timeout', '10ms', true);
-                    execute format('lock table %s in access exclusive mode', v_relation);  -- its partitions
+                    execute format('lock table %s in access exclusive mode', v_relation);  -- its children
                 end if;
                 perform set_config(
                     'lock_timeout', greatest(1, ceil(1000 * extract(epoch from v_deadline - clock_timestamp())))::text,

@@ -21,7 +21,7 @@ begin
                 c.oid, c.relname::text, case c.relkind when 'S' then 'sequence' else 'table' end,
                 c.relowner, c.relacl, 'SELECT', c.oid::regclass::text, c.oid = any (v_new)
             from pg_class as c
-            where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p', 'S') and not c.relispartition
+            where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'S')
         ), rule as (
             select
                 array_agg(o.name) filter (where not o.is_new) as needs,

@@ -7,7 +7,7 @@ begin
     for v_relation in
         select c.oid
         from pg_class as c
-        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p', 'S')
+        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'S')
             and c.relpersistence <> 'u'
         order by c.oid
     loop

@@ -19,7 +19,7 @@ begin
         from (
             select c.oid, 'table' as kind, c.oid::regclass::text as name, c.relacl as acl, c.relowner as owner
             from pg_class as c
-            where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p', 'S', 'v')
+            where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'S', 'v')
                 and c.oid <> all (v_existing)
             union all
             select

@@ -21,7 +21,7 @@ begin
         offset 0
     ) as l
     -- By l.id rather than i.id, so that no plan locks a job before the span has passed the check above.
-    cross join lateral (select from pgbaton.job_default as j where j.id = l.id offset 0 for key share) as k;
+    cross join lateral (select from pgbaton.job as j where j.id = l.id offset 0 for key share) as k;
     select i.id into v_missing
     from unnest(parent_ids) as i (id)
     -- The case fixes the order of the checks: most parents are live.

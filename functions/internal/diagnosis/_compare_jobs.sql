@@ -12,7 +12,7 @@ begin
             when pg_column_size(j.payload) < 1000 and pg_column_compression(j.payload) is null
                 then jsonb_hash_extended(j.payload, 0) else j.id
         end as content
-        from (select n.* from pgbaton.job_default as n where n.id <= last_id order by n.id desc limit 300) as j
+        from (select n.* from pgbaton.job as n where n.id <= last_id order by n.id desc limit 300) as j
         cross join lateral (select n.* from pgbaton.lane as n where n.id = j.lane_id offset 0) as l
         where l.queue_id = _compare_jobs.queue_id and l.job_type = _compare_jobs.job_type
             and j.created_at >= (select n.created_at - interval '20 minutes' from pgbaton.job as n where n.id = last_id)

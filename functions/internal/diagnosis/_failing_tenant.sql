@@ -35,7 +35,7 @@ begin
     where t.failed_at > all (
         select h.finished_at from unnest(v_found.lane_ids[:20]) as l (id)
         cross join lateral (
-            select n.finished_at, n.state from pgbaton.job_history_default as n
+            select n.finished_at, n.state from pgbaton.job_history as n
             where n.lane_id = l.id
             order by n.lane_id desc, n.finished_at desc
             limit 10

@@ -49,7 +49,7 @@ begin
         ) as m
         cross join (values (v_now), (earlier)) as t (until)
         cross join lateral (
-            select o.hi from pgbaton.job_history_default as o where o.lane_id = m.id and o.finished_at <= t.until
+            select o.hi from pgbaton.job_history as o where o.lane_id = m.id and o.finished_at <= t.until
             order by o.finished_at desc, o.lo desc
             limit case when l.id < 0 then 1 else 5 end
         ) as h

@@ -14,7 +14,7 @@ as $$
     where source = 'history'
     union all
     select e.job_id, e.job_id, 'failed', e.attempt, e.worker_id, null, e.claimed_at, e.failed_at
-    from pgbaton.job_error_default as e
+    from pgbaton.job_error as e
     where source = 'failed' and e.failed_at >= since and e.failed_at < until
     union all
     select a.job_id, a.job_id, 'lost', a.attempt, a.worker_id, null, a.claimed_at, a.lost_at

@@ -47,7 +47,7 @@ begin
         select max(h.finished_at) into v_completed_at
         from unnest(v_lane_ids) as l (id)
         cross join lateral (
-            select n.finished_at from pgbaton.job_history_default as n
+            select n.finished_at from pgbaton.job_history as n
             where n.lane_id = l.id and n.finished_at > v_pause.snoozed_since and n.state = 'completed'
             order by n.finished_at desc
             limit 1

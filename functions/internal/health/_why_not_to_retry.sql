@@ -16,7 +16,7 @@ begin
             'Give the queue a rate limit, or lower the one that it has, before any early retry.';
     end if;
     perform from (
-        select n.job_id, n.message from pgbaton.job_error_default as n
+        select n.job_id, n.message from pgbaton.job_error as n
         where n.failed_at > v_recently
         order by n.failed_at desc
         limit 200

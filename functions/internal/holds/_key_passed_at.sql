@@ -14,7 +14,7 @@ begin
     for i in 1 .. 100 loop
         -- Ordered by key as well, so that the planner cannot prefer the primary key.
         select j.id, (select l.queue_id from pgbaton.lane as l where l.id = j.lane_id) into v_id, v_queue_id
-        from pgbaton.job_default as j
+        from pgbaton.job as j
         where (j.singleton_key, j.id) < (held_key, v_id) and j.singleton_key >= held_key
         order by j.singleton_key desc, j.id desc
         limit 1;

@@ -21,7 +21,7 @@ begin
             array_agg(j.id order by j.id) filter (where j.day <= v_last_day) as ids, max(j.id) as last,
             count(*) as jobs
         into v_page
-        from (select n.id, n.day from pgbaton.job_default as n where n.id > v_after order by n.id limit 2000) as j;
+        from (select n.id, n.day from pgbaton.job as n where n.id > v_after order by n.id limit 2000) as j;
         v_result := case when v_page.ids is not null then pgbaton._run_rows(
             'orphan jobs', at, array(select unnest(pgbaton._orphan_jobs(v_page.ids)) order by 1)::text[], '{}'
         ) end;

@@ -35,7 +35,7 @@ begin
             into v_batch
             from (
                 (
-                    select n.lo, n.finished_at from pgbaton.job_history_default as n
+                    select n.lo, n.finished_at from pgbaton.job_history as n
                     where v_lane.lane_id > 0 and n.lane_id = v_lane.lane_id
                         and n.finished_at < v_lane.before and (n.finished_at, n.lo) > (v_after_at, v_after_lo)
                     order by n.lane_id, n.finished_at, n.lo
@@ -43,7 +43,7 @@ begin
                 )
                 union all
                 (
-                    select n.lo, n.finished_at from pgbaton.job_history_default as n
+                    select n.lo, n.finished_at from pgbaton.job_history as n
                     where v_lane.lane_id < 0 and n.queue_id = -v_lane.lane_id
                         and pgbaton._is_tenant_lane(n.lane_id) is true
                         and n.finished_at < v_lane.before and (n.finished_at, n.lo) > (v_after_at, v_after_lo)

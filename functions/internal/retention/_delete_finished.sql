@@ -16,9 +16,8 @@ begin
     v_ids := array(select generate_series(s.lo, s.hi) from unnest(spans) as s);
     if v_parents = '{}' then
         select array_agg(s.lo), array_agg(s.hi) into v_los, v_his from unnest(spans) as s;
-        v_addresses := (pgbaton._lock_history_spans(v_los, v_his, look_back => 0)).addresses;
-        delete from pgbaton.job_history as h
-        where h.ctid = any (v_addresses) and (h.lo in (select unnest(v_los))) is true;
+        v_addresses := pgbaton._lock_history_rows(v_los, v_his, look_back => 0);
+        delete from pgbaton.job_history as h where h.ctid = any (v_addresses);
     else
         v_ids := array(select unnest(v_ids) except select unnest(v_parents));
         perform pgbaton._detach_history(v_ids);

@@ -7,16 +7,13 @@ as $$
 declare
     v_first_ids bigint[];
     v_last_ids bigint[];
-    v_los bigint[];
     v_addresses tid[];
 begin
     select array_agg(r.first), array_agg(r.last) into v_first_ids, v_last_ids from pgbaton._id_runs(job_ids) as r;
-    select l.los, l.addresses into v_los, v_addresses
-    from pgbaton._lock_history_spans(v_first_ids, v_last_ids, look_back => 63) as l;
-    -- Addresses repeat across partitions, so lo is checked too, in a form that no index serves.
+    v_addresses := pgbaton._lock_history_rows(v_first_ids, v_last_ids, look_back => 63);
     with whole as (
         delete from pgbaton.job_history as h
-        where h.ctid = any (v_addresses) and (h.lo in (select unnest(v_los))) is true
+        where h.ctid = any (v_addresses)
         returning h.*, coalesce(h.first_xid, pgbaton._row_xid(h.xmin)) as xid
     ), kept as (
         -- The remaining jobs, numbered by runs of consecutive ids.

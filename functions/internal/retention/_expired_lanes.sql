@@ -9,7 +9,7 @@ begin
     return query (
         with recursive oldest as (
             (
-                select h.lane_id, h.finished_at, h.queue_id from pgbaton.job_history_default as h
+                select h.lane_id, h.finished_at, h.queue_id from pgbaton.job_history as h
                 where pgbaton._is_common_lane(h.lane_id)
                 order by h.lane_id, h.finished_at
                 limit 1
@@ -18,7 +18,7 @@ begin
             select n.lane_id, n.finished_at, n.queue_id
             from oldest as o
             cross join lateral (
-                select h.lane_id, h.finished_at, h.queue_id from pgbaton.job_history_default as h
+                select h.lane_id, h.finished_at, h.queue_id from pgbaton.job_history as h
                 where h.lane_id > o.lane_id
                 order by h.lane_id, h.finished_at
                 limit 1
@@ -28,7 +28,7 @@ begin
             union all
             select n.queue_id, n.finished_at from oldest_of_tenants as o
             cross join lateral (
-                select h.queue_id, h.finished_at from pgbaton.job_history_default as h
+                select h.queue_id, h.finished_at from pgbaton.job_history as h
                 where h.queue_id > o.queue_id and pgbaton._is_tenant_lane(h.lane_id) is true
                 order by h.queue_id, h.finished_at
                 limit 1

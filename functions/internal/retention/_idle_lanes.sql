@@ -1,6 +1,5 @@
 -- The lanes of these queues (null: all) that no job, staged row or schedule uses. It reads in one snapshot, so it sees
--- a job that moves between tables. Of the history it reads only job_history_default, which has the index by lane.
--- Of the lanes of tenants it checks the page that _queues_to_prune chose.
+-- a job that moves between tables. Of the lanes of tenants it checks the page that _queues_to_prune chose.
 create or replace function pgbaton._idle_lanes(queue_ids integer[])
 returns setof pgbaton.lane
 language plpgsql stable
@@ -27,7 +26,7 @@ declare
                 union all
                 select from pgbaton.lane as n where n.ring_id = l.id and (n.ring_id < 0) is true
             ))
-            and not exists (select from pgbaton.job_history_default as h where h.lane_id = l.id offset 0)
+            and not exists (select from pgbaton.job_history as h where h.lane_id = l.id offset 0)
             and not exists (select from pgbaton.claimable_span as s where s.lane_id = l.id offset 0)
             and not exists (select from pgbaton.spark_chunk as c where c.queue_id = l.queue_id)
             and (l.queue_id, l.priority, l.job_type, l.tags) not in (

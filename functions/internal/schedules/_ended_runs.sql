@@ -22,7 +22,7 @@ begin
     from (
         select generate_series(r.hi, r.lo, -1) as id, r.state, r.resolution
         from (
-            select n.lo, n.hi, n.state, n.resolution from pgbaton.job_history_default as n
+            select n.lo, n.hi, n.state, n.resolution from pgbaton.job_history as n
             where n.lane_id = v_last.lane_id
             order by n.lane_id desc, n.finished_at desc, n.lo desc
             limit 100

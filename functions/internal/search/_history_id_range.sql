@@ -8,7 +8,7 @@ begin
     -- Ids rise with time only within a session, so this reads the first and last index entry of every day.
     with recursive stored as (
         (
-            select h.day, h.lo from pgbaton.job_history_default as h
+            select h.day, h.lo from pgbaton.job_history as h
             where h.day between first_day and last_day
             order by h.day, h.lo
             limit 1
@@ -17,7 +17,7 @@ begin
         select n.day, n.lo
         from stored as s
         cross join lateral (
-            select h.day, h.lo from pgbaton.job_history_default as h
+            select h.day, h.lo from pgbaton.job_history as h
             where h.day > s.day and h.day <= last_day
             order by h.day, h.lo
             limit 1
@@ -26,7 +26,7 @@ begin
     select min(e.lo), max(e.hi) into first_id, last_id
     from (
         select s.lo, (
-            select h.hi from pgbaton.job_history_default as h
+            select h.hi from pgbaton.job_history as h
             where h.day <= s.day
             order by h.day desc, h.lo desc
             limit 1

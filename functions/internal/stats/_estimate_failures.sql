@@ -7,7 +7,7 @@ language plpgsql stable
 as $$
 declare
     v_slices constant integer := case when exists (
-        select from pgbaton.job_error_default as e where e.failed_at >= since and e.failed_at < until offset max_rows
+        select from pgbaton.job_error as e where e.failed_at >= since and e.failed_at < until offset max_rows
     ) then 1024 else 1 end;
 begin
     return query
@@ -17,7 +17,7 @@ begin
             select s.turn, e.job_id, e.attempt
             from pgbaton._time_slices(since, until, v_slices) as s
             cross join lateral (
-                select o.job_id, o.attempt from pgbaton.job_error_default as o
+                select o.job_id, o.attempt from pgbaton.job_error as o
                 where o.failed_at >= s.starts_at and o.failed_at < s.ends_at
                 offset 0
             ) as e

@@ -42,7 +42,7 @@ begin
         select e.*
         from unnest(q.los, q.his) as s (lo, hi)
         cross join lateral (
-            select n.job_id, n.attempt, n.failed_at from pgbaton.job_error_default as n
+            select n.job_id, n.attempt, n.failed_at from pgbaton.job_error as n
             where n.job_id between s.lo and s.hi
             offset 0
         ) as e

@@ -43,8 +43,8 @@ CLEAN = """
     begin
         for v_table in
             select c.oid from pg_catalog.pg_class as c
-            where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p')
-                and not c.relispartition and c.relname <> all ('{KEPT}')
+            where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
+                and c.relname <> all ('{KEPT}')
         loop
             execute format('select exists (select from %s)', v_table) into v_is_filled;
             if v_is_filled then

@@ -251,8 +251,7 @@ def empty(conn: psycopg.Connection[Any]) -> None:
         begin
             for v_table in
                 select c.oid from pg_class as c
-                where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p')
-                    and not c.relispartition
+                where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
                 order by c.relname = 'queue'  -- the others refer to it
             loop
                 execute format('delete from %s', v_table);

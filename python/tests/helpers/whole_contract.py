@@ -60,8 +60,7 @@ def each_call(around: Callable[[Execute, Connection, str, Any], Any]) -> Iterato
 def tables(conn: Connection) -> list[str]:
     rows = conn.execute("""
         select c.oid::regclass::text from pg_class as c
-        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p')
-            and not c.relispartition
+        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
         order by 1
     """)
     return [name for (name,) in rows]

@@ -138,8 +138,8 @@ declare
 begin
     for v_table in
         select c.oid from pg_class as c
-        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p')
-            and not c.relispartition and c.relname <> 'watermark'
+        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
+            and c.relname <> 'watermark'
         order by c.relname = 'queue'  -- the others refer to it
     loop
         execute format('delete from %s', v_table);

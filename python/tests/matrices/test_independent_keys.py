@@ -44,7 +44,7 @@ def test_an_open_call_delays_no_other_key(db, open_session, sound, policy, tenan
     scene = db.one("select pg_temp.scene('q', %s, true, %s)", policy, tenants)
     keys = [key for (key,) in db.rows(OTHER_KEYS)]
     assert len(keys) == 2
-    db.rows("select pgbaton.run_maintenance()")  # creating partitions locks whole tables
+    db.rows("select pgbaton.run_maintenance()")
     held = set()
     for function in sorted(RECIPES.keys() - WHOLE_QUEUE):
         for way, statement in RECIPES[function].items():

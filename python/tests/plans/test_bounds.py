@@ -1,9 +1,9 @@
 """What a call reads is bounded by what it is about, whatever the planner knows.
 
-Autovacuum analyzes tables and partitions, never their parents. So each call is made on databases
-with such statistics, with none, with those of an empty and of a nearly empty database. Counted are
-the blocks of pgbaton's tables and indexes, and the rows that went through the plans of all
-statements within the call: pairs that a hash join makes and throws away cost no block.
+Each call is made on databases with current statistics, with none, and with those of an empty and
+of a nearly empty database. Counted are the blocks of pgbaton's tables and indexes, and the rows
+that went through the plans of all statements within the call: pairs that a hash join makes and
+throws away cost no block.
 """
 
 from __future__ import annotations

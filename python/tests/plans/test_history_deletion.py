@@ -32,7 +32,7 @@ def test_no_index_is_scanned_for_each_job(oldest_dsn, is_analyzed_early):
         psycopg.connect(oldest_dsn, autocommit=True) as conn,
         psycopg.connect(oldest_dsn) as worker,
     ):
-        conn.execute("alter table pgbaton.job_history_default set (autovacuum_enabled = false)")
+        conn.execute("alter table pgbaton.job_history set (autovacuum_enabled = false)")
         conn.execute("select pgbaton.create_queue('q')")
         conn.execute("select pgbaton.enqueue_batch('q', array_fill('1'::jsonb, array[%s]))", [JOBS])
         [(ids, token)] = conn.execute(
@@ -42,11 +42,11 @@ def test_no_index_is_scanned_for_each_job(oldest_dsn, is_analyzed_early):
         )
         worker.execute(COMPLETE, [ids[::2], token])
         if is_analyzed_early:
-            conn.execute("vacuum analyze pgbaton.job_history_default")
+            conn.execute("vacuum analyze pgbaton.job_history")
         worker.execute(COMPLETE, [ids[1::2], token])
     with psycopg.connect(oldest_dsn) as operator:
         [(deleted,)] = operator.execute("select pgbaton.delete_jobs(job_ids => %s)", [ids])
-        [(history_blocks, _)] = operator.execute(INDEXES, ["pgbaton.job_history_default"])
+        [(history_blocks, _)] = operator.execute(INDEXES, ["pgbaton.job_history"])
         [(_, live_scans)] = operator.execute(INDEXES, ["pgbaton.leased_span"])
     assert deleted == JOBS
     assert history_blocks < 8 * JOBS

@@ -53,7 +53,6 @@ def start(conn: psycopg.Connection[Any]) -> None:
 
 
 def tables(conn: psycopg.Connection[Any]) -> list[tuple[LiteralString]]:
-    """Those that autovacuum analyzes: no partitioned parents."""
     return conn.execute(
         "select c.oid::regclass::text from pg_class as c"
         " where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'"

@@ -1,6 +1,5 @@
 -- Everything the catalog knows of the schema pgbaton, one fact a line: kind, object, fact.
--- Two installations are the same when these lines are. The daily partitions of earlier versions are left
--- out: they are data, which maintenance removes (test_aged.py).
+-- Two installations are the same when these lines are.
 with relations as (
     select c.* from pg_class as c where c.relnamespace = 'pgbaton'::regnamespace
 ),
@@ -165,5 +164,4 @@ facts (kind, object, fact) as (
 
 select distinct f.kind, f.object, f.fact
 from facts as f
-where f.object !~ '_20[0-9]{6}'
 order by 1, 2, 3

@@ -1,5 +1,7 @@
 """A real subscriber follows a publication for all tables, and can take over."""
 
+from contextlib import contextmanager
+
 import frozen
 import psycopg
 import pytest
@@ -8,7 +10,7 @@ from load import wait_until
 from psycopg import sql
 
 from pgbaton import embedded
-from pgbaton.install import install, upgrade
+from pgbaton.install import InstallError, install, upgrade
 
 pytestmark = pytest.mark.slow
 
@@ -34,13 +36,13 @@ SEQUENCES = "select severity, is_alert, action from pgbaton.findings() where kin
 @pytest.fixture(scope="module")
 def server():
     settings = {"wal_level": "logical", "max_wal_senders": "5", "jit": "off"}
+    settings |= {"wal_retrieve_retry_interval": "100ms", "wal_receiver_status_interval": "1s"}
     with embedded.temporary_server(settings=settings) as own:
         yield own
 
 
-@pytest.mark.parametrize("via_root", ["false", "true"])
-def test_a_subscriber_follows_keeps_grants_and_takes_over(server, via_root):
-    name = f"root_{via_root}"
+def test_a_subscriber_follows_keeps_grants_and_takes_over(server):
+    name = "follower"
     here, there = server.dsn(dbname=f"{name}_a"), server.dsn(dbname=f"{name}_b")
     with psycopg.connect(server.dsn(), autocommit=True) as admin:
         admin.execute(f"create database {name}_a")
@@ -52,10 +54,7 @@ def test_a_subscriber_follows_keeps_grants_and_takes_over(server, via_root):
         psycopg.connect(here, autocommit=True) as source,
         psycopg.connect(there, autocommit=True) as copy,
     ):
-        source.execute(
-            "create publication everything for all tables"
-            f" with (publish_via_partition_root = {via_root})"
-        )
+        source.execute("create publication everything for all tables")
         source.execute(f"select pg_create_logical_replication_slot('{name}', 'pgoutput')")
         copy.execute(
             f"create subscription {name} connection '{here}' publication everything"
@@ -101,6 +100,49 @@ def test_a_subscriber_follows_keeps_grants_and_takes_over(server, via_root):
         assert_sound(copy)
 
 
+def disable(source, copy, name):
+    """Once the subscriber has caught up."""
+    slot = "select from pg_replication_slots where slot_name = %s and "
+    [(end,)] = source.execute("select pg_current_wal_lsn()")
+    is_current = slot + "confirmed_flush_lsn >= %s"
+    wait_until(lambda: source.execute(is_current, [name, end]).rowcount, "the subscriber")
+    copy.execute(f"alter subscription {name} disable")
+    wait_until(lambda: source.execute(slot + "not active", [name]).rowcount, "the sender to end")
+
+
+@contextmanager
+def replicated(server, name, scripts, via_root="false"):
+    """Connections to a publisher and its subscriber, which both have the version of the scripts."""
+    here, there = server.dsn(dbname=f"{name}_a"), server.dsn(dbname=f"{name}_b")
+    with psycopg.connect(server.dsn(), autocommit=True) as admin:
+        admin.execute(f"create database {name}_a")
+        frozen.run_script(here, scripts / "install.sql")
+        admin.execute(f"create database {name}_b template {name}_a")
+    with (
+        psycopg.connect(here, autocommit=True) as source,
+        psycopg.connect(there, autocommit=True) as copy,
+    ):
+        source.execute(
+            "create publication everything for all tables"
+            f" with (publish_via_partition_root = {via_root})"
+        )
+        source.execute(f"select pg_create_logical_replication_slot('{name}', 'pgoutput')")
+        copy.execute(
+            f"create subscription {name} connection '{here}' publication everything"
+            " with (create_slot = false, copy_data = false)"
+        )
+        yield source, copy
+        copy.execute(f"drop subscription {name}")
+
+
+def wait_until_equal(source, copy, *tables):
+    def rows(conn, table):
+        query = sql.SQL("select t::text from pgbaton.{} as t order by 1")
+        return conn.execute(query.format(sql.Identifier(table))).fetchall()
+
+    wait_until(lambda: all(rows(copy, t) == rows(source, t) for t in tables), "equal rows")
+
+
 WORK = """
     select pgbaton.create_fifo_queue('orders');
     select pgbaton.enqueue_job('orders', singleton_key => 'k') from generate_series(1, 3);
@@ -112,38 +154,13 @@ OWN_ROWS = ("job_count", "counted_day", "queue_sample", "key_lock", "baton_lock"
 
 
 def test_upgrading_and_monitoring_leave_a_subscriber_equal_to_its_publisher(server, tmp_path):
-    here, there = server.dsn(dbname="earlier_a"), server.dsn(dbname="earlier_b")
-    with psycopg.connect(server.dsn(), autocommit=True) as admin:
-        admin.execute("create database earlier_a")
-        scripts = frozen.install_scripts("0.2.0", tmp_path)
-        frozen.run_script(here, scripts / "install.sql")
-        admin.execute("create database earlier_b template earlier_a")
-        admin.execute("alter system set wal_retrieve_retry_interval = '100ms'")
-        admin.execute("select pg_reload_conf()")
-    with (
-        psycopg.connect(here, autocommit=True) as source,
-        psycopg.connect(there, autocommit=True) as copy,
-    ):
-
-        def rows(conn, table):
-            query = sql.SQL("select t::text from pgbaton.{} as t order by 1")
-            return conn.execute(query.format(sql.Identifier(table))).fetchall()
-
-        def wait_until_equal(*tables):
-            wait_until(lambda: all(rows(copy, t) == rows(source, t) for t in tables), "equal rows")
-
-        source.execute("create publication everything for all tables")
-        source.execute("select pg_create_logical_replication_slot('earlier', 'pgoutput')")
-        copy.execute(
-            f"create subscription earlier connection '{here}' publication everything"
-            " with (create_slot = false, copy_data = false)"
-        )
+    with replicated(server, "earlier", frozen.install_scripts("0.2.0", tmp_path)) as (source, copy):
         source.execute(WORK)
-        wait_until_equal("job_count")
-        upgrade(there)
-        # A row of the old schema must suit the new one, which a wider composite type would not.
-        source.execute("select pgbaton.enqueue_job('orders', '1', 1, 'k', max_attempts => 2)")
-        upgrade(here)
+        wait_until_equal(source, copy, "job_count")
+        disable(source, copy, "earlier")
+        upgrade(copy)
+        upgrade(source)
+        copy.execute("alter subscription earlier enable")
         copy.execute("alter subscription earlier refresh publication")
         for state in ("disable", "enable"):
             copy.execute(f"alter subscription earlier {state}")
@@ -151,11 +168,50 @@ def test_upgrading_and_monitoring_leave_a_subscriber_equal_to_its_publisher(serv
             assert "skipped" in copy.execute("select pgbaton.run_maintenance()").fetchone()[0]
         source.execute(MONITOR)
         source.execute("select pgbaton.enqueue_job('orders', singleton_key => 'new')")
-        wait_until_equal("job", *OWN_ROWS)
+        wait_until_equal(source, copy, "job", *OWN_ROWS)
         copying = "select from pg_subscription_rel where srsubstate not in ('s', 'r')"
         wait_until(lambda: not copy.execute(copying).rowcount, "the new tables to be copied")
 
         copy.execute("alter subscription earlier disable")
         copy.execute("select pgbaton.repair_sequences()")
         assert "skipped" not in copy.execute("select pgbaton.run_maintenance()").fetchone()[0]
-        wait_until(lambda: not copy.execute("table pg_stat_replication").rowcount, "senders to end")
+
+
+RENAMED = ("job", "job_history", "job_report", "job_error")
+QUEUES = "select pgbaton.create_queue('mail'), pgbaton.create_fifo_queue('orders')"
+
+
+@pytest.mark.parametrize("via_root", ["false", "true"])
+def test_the_upgrade_from_0_8_names_replication_and_works_by_its_steps(server, tmp_path, via_root):
+    name, scripts = f"root_{via_root}", frozen.install_scripts("0.8.0", tmp_path)
+    with replicated(server, name, scripts, via_root) as (source, copy):
+        source.execute(QUEUES)
+        source.execute(A_DAY)
+        wait_until_equal(source, copy, *RENAMED)
+        with pytest.raises(InstallError, match=f"subscription {name}"):
+            upgrade(copy)
+        if via_root == "false":  # otherwise the published names stay
+            with pytest.raises(InstallError, match=f"everything, .* slot {name}"):
+                upgrade(source)
+
+        disable(source, copy, name)
+        upgrade(copy)
+        upgrade(source)
+        copy.execute(f"alter subscription {name} enable")
+        if via_root == "true":
+            copy.execute("truncate " + ", ".join(f"pgbaton.{table}" for table in RENAMED))
+        copy.execute(f"alter subscription {name} refresh publication")
+        source.execute(CLOCK.format(20))  # retention deletes the first day
+        source.execute(A_DAY)
+        wait_until_equal(source, copy, *RENAMED, "span")
+        assert copy.execute(JOBS).fetchall() == source.execute(JOBS).fetchall() != []
+
+
+def test_a_subscriber_with_jobs_in_daily_partitions_is_refused(server, tmp_path):
+    with replicated(server, "daily", frozen.install_scripts("0.1.0", tmp_path)) as (source, copy):
+        source.execute(WORK)
+        wait_until_equal(source, copy, "job")
+        disable(source, copy, "daily")
+        with pytest.raises(InstallError, match="daily partitions"):
+            upgrade(copy)
+        assert copy.execute("table pgbaton.job").rowcount == 3

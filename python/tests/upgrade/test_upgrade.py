@@ -44,7 +44,7 @@ INDEX = """
         select i.indexrelid, pg_get_indexdef(i.indexrelid) into strict v_index, v_definition
         from pg_index as i inner join pg_class as c on c.oid = i.indexrelid
         where c.relnamespace = 'pgbaton'::regnamespace and i.indpred is not null
-            and c.relkind = 'i' and not c.relispartition and not i.indisunique
+            and c.relkind = 'i' and not i.indisunique
         limit 1;
         execute format('drop index %s', v_index);
         {then};
@@ -64,7 +64,6 @@ PLANTED: dict[str, LiteralString] = {
     "not null": "alter table pgbaton.span alter column lane_id drop not null",
     "check": "alter table pgbaton.queue_grant drop constraint queue_grant_action_check",
     "fillfactor": "alter table pgbaton.span set (fillfactor = 80)",
-    "fillfactor of a partition": "alter table pgbaton.job_default set (fillfactor = 80)",
     "replica identity": "alter table pgbaton.span replica identity nothing",
     "comment": "comment on column pgbaton.span.lo is 'changed'",
     "no comment": "comment on function pgbaton.version() is null",

@@ -104,8 +104,8 @@ def test_every_timestamp_column_is_accounted_for(db: Session) -> None:
     columns = db.rows("""
         select c.relname::text, a.attname::text
         from pg_class as c inner join pg_attribute as a on a.attrelid = c.oid
-        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p')
-        and not c.relispartition and a.attislocal and not a.attisdropped
+        where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
+        and a.attislocal and not a.attisdropped
         and a.atttypid = 'timestamptz'::regtype
     """)
     assert set(columns) == MENDED | KEPT_FOR_LONGER | HARMLESS | ONLY_SHOWN

@@ -1101,7 +1101,7 @@ def test_maintenance_and_claims_share_a_key_rate_row_without_waiting(
     The claims cannot remove the row that upkeep has locked: undone, it leaves an old and a new one.
     """
     clock.skip_midnight()
-    db.rows("select pgbaton.run_maintenance()")  # a new day has its partitions
+    db.rows("select pgbaton.run_maintenance()")
     create(db, "fifo", "key_rate_count => 2, key_rate_interval => '1 minute'")
     for _ in range(4):
         db.enqueue("q", "a")

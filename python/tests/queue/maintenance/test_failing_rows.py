@@ -62,8 +62,8 @@ EACH_TABLE = """
     select format('create trigger %s %s insert or update or delete on pgbaton.%I'
         ' for each row execute function public.meet()', t.name, t.moment, c.relname)
     from pg_class as c, (values ('a_met', 'before'), ('z_seen', 'after')) as t (name, moment)
-    where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p')
-        and not c.relispartition and c.relname <> 'upkeep_failure'
+    where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
+        and c.relname <> 'upkeep_failure'
 """
 THREE = ("one", "bad", "two")
 ONLY_MARKS = {

@@ -24,7 +24,7 @@ Poison = Callable[..., None]
 STATUS = "select status, detail from pgbaton.health() where check_name = 'maintenance'"
 TABLES = """
     select c.relname::text from pg_class as c
-    where c.relnamespace = 'pgbaton'::regnamespace and c.relkind in ('r', 'p') order by 1
+    where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r' order by 1
 """
 DONE_OF = {"sweep": "recovered", "schedules": "scheduled", "dead letters": "dead_letters_expired"}
 """What the prepared database gives each of these to do: one."""
@@ -175,7 +175,7 @@ def test_an_unwritable_table_fails_only_its_steps(
         name
         for (name,) in db.rows("""
             select c.relname::text from pg_class as c
-            where c.relkind in ('r', 'p') and not c.relispartition
+            where c.relkind = 'r'
             and c.relnamespace = 'pgbaton'::regnamespace order by 1
         """)
     ]

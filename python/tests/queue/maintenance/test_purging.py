@@ -69,7 +69,7 @@ def test_retention_catches_up_after_days_without_maintenance(
     clock.advance("20 days")
     jobs = [before, *(db.enqueue("q", "k") for _ in range(3))]
     claimed = db.claim("q")
-    assert db.rows("select count(*) from pgbaton.job_default") == [(4,)]
+    assert db.rows("select count(*) from pgbaton.job") == [(4,)]
     assert db.complete(claimed) == ["ok"]
     assert fail(db, db.claim("q")) == "failed"
     assert state(db, jobs[1]) == "failed"
@@ -83,5 +83,5 @@ def test_retention_catches_up_after_days_without_maintenance(
     assert run_all(db) == jobs[-1:]
     clock.advance("5 days")
     db.rows("select pgbaton.run_maintenance()")
-    assert db.rows("select id from pgbaton.job_default") == []
+    assert db.rows("select id from pgbaton.job") == []
     sound()

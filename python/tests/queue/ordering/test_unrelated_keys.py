@@ -228,7 +228,7 @@ def strangers(
 ) -> tuple[Stranger, Stranger]:
     db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", request.param)
     db.rows("select pgbaton.create_queue('plain'), pgbaton.subscribe('q', 'topic')")
-    db.rows("select pgbaton.run_maintenance()")  # partitions are there
+    db.rows("select pgbaton.run_maintenance()")
     one, other = open_session(), open_session()
     one.never_waits()
     other.never_waits()
