@@ -5,9 +5,6 @@ import pytest
 from invariants import assert_sound
 from routes import FROM_MAIN, routes
 
-pytestmark = pytest.mark.slow
-
-
 CLOCK = (
     "create or replace function pgbaton._now() returns timestamptz language sql volatile"
     " as $$ select clock_timestamp() + interval '{} hours' $$"

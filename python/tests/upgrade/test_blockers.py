@@ -9,8 +9,6 @@ import pytest
 from pgbaton import install
 from pgbaton._connection import blockers
 
-pytestmark = pytest.mark.slow
-
 
 def test_the_error_names_the_session_that_was_waited_for(dsn, monkeypatch):
     sightings, look = threading.Semaphore(0), blockers._blockers_of

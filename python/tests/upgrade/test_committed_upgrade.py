@@ -6,9 +6,6 @@ import pytest
 
 from pgbaton import _assemble, install
 
-pytestmark = pytest.mark.slow
-
-
 OLDER = "comment on schema pgbaton is 'pgbaton 0.1.0 build 0'"
 FAILURES = {
     "an error": "select 1 / 0;",

@@ -13,9 +13,6 @@ from frozen import RELEASES
 
 import pgbaton
 
-pytestmark = pytest.mark.slow
-
-
 PLACE = "pgbaton/django/migrations/"
 MIGRATIONS = Path(pgbaton.__file__).parent / "django" / "migrations"
 MODEL = '''

@@ -15,9 +15,6 @@ from pgbaton import _assemble
 from pgbaton.embedded import Server
 from pgbaton.install import install
 
-pytestmark = pytest.mark.slow
-
-
 JOBS = 241
 
 

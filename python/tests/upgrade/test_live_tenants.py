@@ -15,8 +15,6 @@ from invariants import assert_sound
 from load import wait_until
 from routes import routes
 
-pytestmark = pytest.mark.slow
-
 WORKER = Path(__file__).with_name("tenant_worker.py")
 TYPES = [f"type {n}" for n in range(6)]
 TENANTS = ["free", "narrow", "slow", "paused"]

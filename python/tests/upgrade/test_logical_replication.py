@@ -12,9 +12,6 @@ from psycopg import sql
 from pgbaton import embedded
 from pgbaton.install import InstallError, install, upgrade
 
-pytestmark = pytest.mark.slow
-
-
 CLOCK = (
     "create or replace function pgbaton._now() returns timestamptz language sql volatile"
     " as $$ select clock_timestamp() + interval '{} days' $$"

@@ -10,9 +10,6 @@ from routes import FROM_MAIN, routes
 
 from pgbaton import _assemble, install
 
-pytestmark = pytest.mark.slow
-
-
 # Rows that are too short to be compressed: 20 MB in the default partition of job.
 FILL = """
     select pgbaton.create_queue('mail'), pgbaton.enqueue_job('mail');

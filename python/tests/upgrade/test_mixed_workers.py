@@ -15,8 +15,6 @@ from invariants import assert_sound
 from load import wait_until
 from routes import routes
 
-pytestmark = pytest.mark.slow
-
 WORKER = Path(__file__).with_name("tenant_worker.py")
 SET_UP = """
     select pgbaton.create_fifo_queue('orders'), pgbaton.set_tenant_mode('orders');

@@ -11,9 +11,6 @@ from routes import TO_NEXT, routes
 
 from pgbaton import _assemble, install
 
-pytestmark = pytest.mark.slow
-
-
 QUEUES = "select pgbaton.create_queue('mail'), pgbaton.create_fifo_queue('orders')"
 
 

@@ -4,9 +4,6 @@ import psycopg
 import pytest
 from routes import FROM_MAIN, routes
 
-pytestmark = pytest.mark.slow
-
-
 GRANTS = {
     "own_all": "execute on all functions in schema pgbaton",
     "own_claimer": "execute on function pgbaton.claim_job_batch",

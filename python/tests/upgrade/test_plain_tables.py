@@ -8,8 +8,6 @@ from routes import finish, routes, story
 
 from pgbaton import install
 
-pytestmark = pytest.mark.slow
-
 OBJECTS = """
     create view sizes with (security_barrier) as
     select j.id, j.created_at, count(e.job_id) as errors

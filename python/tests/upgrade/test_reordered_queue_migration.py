@@ -3,12 +3,9 @@
 from contextlib import closing
 
 import psycopg
-import pytest
 from invariants import assert_sound
 from routes import FROM_MAIN, routes
 from sessions import Session
-
-pytestmark = pytest.mark.slow
 
 
 @routes(FROM_MAIN[0])

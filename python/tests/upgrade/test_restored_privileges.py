@@ -17,8 +17,6 @@ from typer.testing import CliRunner
 from pgbaton import _assemble, install
 from pgbaton.cli import app
 
-pytestmark = pytest.mark.slow
-
 CURRENT, OLDEST, LAST = install.version(), frozen.EARLIER[0], frozen.EARLIER[-1]
 OWNER, SHOP, REPORTS = "restore_owner", "restore_shop", "restore_reports"
 ROLES = ["public", SHOP, REPORTS, *sorted(set(_assemble.ROLES_OF.values()) - {""})]

@@ -19,9 +19,6 @@ from whole_contract import call_everything
 from pgbaton import Client, _assemble
 from pgbaton import install as installer
 
-pytestmark = pytest.mark.slow
-
-
 DATABASE = 'a "quoted" Dätabase'
 
 

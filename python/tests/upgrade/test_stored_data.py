@@ -8,9 +8,6 @@ import pytest
 from invariants import assert_sound
 from routes import FROM_FORMAT_1, Upgrade, routes, sampled_by_release
 
-pytestmark = pytest.mark.slow
-
-
 READS = [
     "select to_jsonb(j) || to_jsonb(pgbaton.get_job(j.id)) from pgbaton.jobs as j order by j.id",
     "select to_jsonb(q) from pgbaton.list_queues() as q order by q.queue",

@@ -28,9 +28,6 @@ from pgbaton import _assemble
 from pgbaton import install as installer
 from pgbaton.cli import app
 
-pytestmark = pytest.mark.slow
-
-
 Connection = psycopg.Connection[Any]
 
 JOBS = 241

@@ -8,9 +8,6 @@ from routes import FROM_FORMAT_1, TO_NEXT, finish, routes, story
 
 from pgbaton import install
 
-pytestmark = pytest.mark.slow
-
-
 # live_stats gets an argument after format 1, and wake_ups in the next version.
 OBJECTS = """
     create schema own;

@@ -9,8 +9,6 @@ import pytest
 
 from pgbaton import _assemble
 
-pytestmark = pytest.mark.slow
-
 
 def recorded_migrations(root):
     return dict(map(str.split, (root / "migrations/checksums.txt").read_text().splitlines()))

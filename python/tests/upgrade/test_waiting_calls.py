@@ -14,7 +14,7 @@ from writing_calls import SCENE, calls
 
 from pgbaton import _assemble
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 # The calls share their jobs, so they may be refused, or run into each other.
 REFUSALS = re.compile("PB...|22...|40001|40P01|55000|55P03")

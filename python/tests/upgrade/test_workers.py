@@ -12,8 +12,6 @@ from routes import TO_NEXT, routes
 
 from pgbaton import Client, IncompatibleServer, Worker, install
 
-pytestmark = pytest.mark.slow
-
 
 @routes("0.2.0 plain")
 def test_a_worker_asks_for_the_upgrade_that_it_needs(route):
