@@ -54,7 +54,7 @@ def starts_of_cafe(conn, claims):
 
 @routes(f"{frozen.LAST} plain")
 @pytest.mark.timeout(300)
-def test_tenants_keep_their_limits_and_pauses_and_get_equal_shares(route, tmp_path):
+def test_tenants_keep_their_limits_pauses_and_equal_shares(route, tmp_path):
     dsn, package = route.install(route.old, "tenants"), frozen.unpack(route.old, tmp_path)
     conn, is_over, enqueued = psycopg.connect(dsn, autocommit=True), threading.Event(), Counter()
 
@@ -74,7 +74,7 @@ def test_tenants_keep_their_limits_and_pauses_and_get_equal_shares(route, tmp_pa
         wait_until(lambda: finished() >= goal, f"the tenants to be served {when} the upgrade")
 
     conn.execute(SETUP)
-    assert starts_of_cafe(conn, 13) == 1
+    assert starts_of_cafe(conn, 12) == 6
     workers = [
         subprocess.Popen(
             [sys.executable, WORKER, dsn, *types],

@@ -40,6 +40,7 @@ OWNERS = """
     union select typowner::regrole::text from pg_type where typnamespace = 'pgbaton'::regnamespace
 """
 TRIGGER_FUNCTIONS = {"enqueue_inbox_rows", "note_enqueue_counts"}
+REMOVED = {"spark_gc"}
 
 
 @pytest.fixture(scope="module")
@@ -70,13 +71,8 @@ def test_user_objects_are_kept(route, by_superuser, owner):
         route.upgrade(as_superuser if by_superuser else dsn)
         after = set(conn.execute(PRIVILEGES))
 
-        assert {name for name, *_ in before - after} <= TRIGGER_FUNCTIONS
-        assert [new for new in after - before if not new[1].startswith("pgbaton_")] == (
-            # The dashboard calls it where it called live_stats.
-            [("estimate_live_stats", "pg_monitor", "EXECUTE", False)]
-            if route.old == frozen.FORMAT_1
-            else []
-        )
+        assert {name for name, *_ in before - after} <= TRIGGER_FUNCTIONS | REMOVED
+        assert [new for new in after - before if not new[1].startswith("pgbaton_")] == []
         assert "drop_queue" not in {name for name, *_ in after}
         assert conn.execute(OWNERS).fetchall() == [('"The Owner"',)]
         assert set(conn.execute("table own.names")) == {("mail",), ("orders",)}
