@@ -2,7 +2,7 @@
 
     psycopg.DatabaseError
     └── PgbatonError
-        ├── IncompatibleServer   the database has an older version of pgbaton, or none
+        ├── IncompatibleServer   the database has another version of pgbaton, or none
         ├── UnknownQueue         PB001
         ├── UnknownJob           PB002
         ├── InvalidState         PB003

@@ -15,7 +15,6 @@ from typing import Any, Literal, TypeVar, get_args, get_type_hints
 
 import psycopg
 
-from pgbaton.errors import IncompatibleServer
 from pgbaton.models._rows import (
     Alarm,
     AuditEntry,
@@ -286,11 +285,6 @@ def job_maker(kind: type[J]) -> Callable[[Sequence[Any]], J]:
 def _reader(kind: type[Any], columns: tuple[str, ...]) -> Callable[[tuple[Any, ...]], Any]:
     wanted = get_type_hints(kind)
     wanted.pop("missed_deadline", None)  # of ReportedJob; it comes in the column headers
-    missing = [name for name in wanted if name not in columns]
-    if missing:
-        raise IncompatibleServer(
-            f"the server's answer lacks {', '.join(missing)} of {kind.__name__}"
-        )
     pick = itemgetter(*map(columns.index, wanted))
     if kind is ClaimedJob:
         make = job_maker(ClaimedJob)

@@ -9,7 +9,6 @@ import pytest
 from pgbaton import (
     BlockedKey,
     FifoStat,
-    IncompatibleServer,
     JobState,
     OnExhausted,
     QueuePolicy,
@@ -27,11 +26,6 @@ ENUMS = {
 def test_columns_are_found_by_name_and_unknown_ones_left_out() -> None:
     columns = ["news", "verdict", "job_id", "ordinal"]
     assert read_rows(Verdict, columns, [("x", "ok", 7, 1)]) == [Verdict(1, 7, "ok")]
-
-
-def test_a_missing_column_is_an_error_that_names_it() -> None:
-    with pytest.raises(IncompatibleServer, match="lacks job_id, verdict of Verdict"):
-        read_rows(Verdict, ["ordinal"], [(1,)])
 
 
 def test_results_are_frozen_and_have_no_dict() -> None:
