@@ -130,7 +130,7 @@ begin
     end;
     return next;
 
-    return query select * from pgbaton._health_of_storage(at);
+    return query select * from pgbaton._health_of_sequences();
 
     select count(*) as jobs, max(a.at) as last_at,
         (array_agg(a.job_id order by a.at desc))[1:5] as job_ids

@@ -1,5 +1,5 @@
 -- The check of health() on sequences that are behind the stored jobs.
-create or replace function pgbaton._health_of_storage(at timestamptz)
+create or replace function pgbaton._health_of_sequences()
 returns table (check_name text, is_warn boolean, is_bad boolean, detail text)
 language plpgsql stable
 as $$
