@@ -31,7 +31,8 @@ returns timestamptz[] language sql as $$ select array(select generate_series(sin
 create view tap.outlier as
 select f.*, concat_ws(' ', f.headline || '.', f.cause, f.error, f.detail, f.advice) as said
 from pgbaton.findings() as f
-where f.kind in ('failing worker', 'failures', 'lost leases', 'slower')
+where
+    f.kind in ('failing worker', 'failures', 'lost leases', 'slower')
     or f.kind = 'stopped' and f.severity <> 'info';
 
 create function tap.outliers() returns text language sql as $$
