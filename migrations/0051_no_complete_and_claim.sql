@@ -1,3 +1,2 @@
--- report_and_claim does all that this did.
-drop function if exists pgbaton.complete_and_claim;
+-- Only complete_and_claim returned it.
 drop type if exists pgbaton.next_job;
