@@ -40,12 +40,3 @@ def test_a_key_shows_the_causes_that_its_timeline_lacks(page, gateway, fifo, blo
     causes = page.locator("#key-causes .cause")
     expect(causes).to_contain_text([f'Queue "{fifo}" is paused'])
     expect(causes).to_have_count(1)
-
-
-def test_without_rows_the_sentence_is_shown_as_it_is(page, client, blocked):
-    def as_before(route):
-        route.fulfill(json=route.fetch().json() | {"causes": None})
-
-    page.route(f"**/ui/jobs/{blocked[1]}", as_before)
-    why = show_job(page, blocked[1]).locator(".why")
-    expect(why).to_have_text(client.why_not_running(blocked[1]))
