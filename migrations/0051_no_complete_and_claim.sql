@@ -1,2 +1,0 @@
--- Only complete_and_claim returned it.
-drop type if exists pgbaton.next_job;
