@@ -1,7 +1,8 @@
 -- job, job_history, job_report and job_error become plain tables. Each default partition takes the place of its parent,
 -- so only the rows of the daily partitions of formats 1 and 2 are copied.
--- With queue and span locked, calls wait before they enter a function that names a partition.
--- locks: jobs, live_jobs, finished_jobs, queue, span, job, job_history, job_report, job_error
+-- Calls read queue before these tables. Once it is locked, the others are free, and no call waits inside a function
+-- that names a partition.
+-- locks: jobs, live_jobs, finished_jobs, queue, job, job_history, job_report, job_error
 
 -- Logical replication matches tables by name. A subscriber that is not renamed at the same change as its publisher
 -- either stops for good or skips rows.
@@ -215,3 +216,7 @@ begin
     end loop;
 end;
 $$;
+
+-- apply: unless replicated
+delete from pgbaton.watermark
+where kind in ('empty day', 'days in use');

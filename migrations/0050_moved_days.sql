@@ -1,5 +1,5 @@
 -- Maintenance set back the day of each job that it moved out of a daily partition by a thousand years. This undoes it.
--- locks: span, job, job_history, job_report, job_error
+-- locks: span
 
 -- Finds the last such job while calls go on, since no index has the day of a span. If daily partitions remain,
 -- maintenance may still move any job.
@@ -19,6 +19,12 @@ begin
         ) as m;
     end if;
     perform set_config('pgbaton.last_moved_id', v_last_id::text, true);
+    -- Calls lock span and queue in either order, so both are hard to get under load.
+    if v_last_id = 0 then
+        perform set_config('pgbaton.pending_scripts', array_remove(
+            current_setting('pgbaton.pending_scripts')::text[], 'migrations/0050_moved_days'
+        )::text, true);
+    end if;
 end;
 $$;
 
@@ -42,7 +48,6 @@ begin
             ('job_history', 'lo <= $1', v_first_xid),
             ('job_error', 'job_id <= $1', v_first_xid)
         ) as t (name, bound, more)
-        where v_last_id > 0
     loop
         execute format(
             'update pgbaton.%I set day = day + 365243 %s where day < ''1500-01-01'' and %s',
@@ -51,5 +56,3 @@ begin
     end loop;
 end;
 $$;
-delete from pgbaton.watermark
-where kind in ('empty day', 'days in use');

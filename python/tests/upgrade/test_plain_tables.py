@@ -6,7 +6,7 @@ import pytest
 from psycopg.conninfo import make_conninfo
 from routes import finish, routes, story
 
-from pgbaton import install
+from pgbaton import _assemble, install
 
 OBJECTS = """
     create view sizes with (security_barrier) as
@@ -86,6 +86,16 @@ def test_no_row_is_copied(route):
         before = set(conn.execute(files)), conn.execute(rows).fetchall()
         route.upgrade(dsn)
         assert (set(conn.execute(files)), conn.execute(rows).fetchall()) == before
+
+
+@routes("0.8.0 plain")
+def test_a_call_that_has_only_reached_span_does_not_hold_the_upgrade_up(route):
+    dsn = route.install(route.old, "unlocked")
+    story(dsn)
+    with psycopg.connect(dsn) as worker, psycopg.connect(dsn) as upgrader:
+        worker.execute("lock table pgbaton.span in row exclusive mode")
+        upgrader.execute(_assemble.upgrade_statements(route.tree).encode())
+        assert upgrader.execute("select pgbaton.version()").fetchone() == (route.new,)
 
 
 @routes("0.8.0 plain")
