@@ -10,6 +10,10 @@ from pgbaton import IncompatibleServer, Worker
 
 CLAIMS = ("report_and_claim", "claim_announced")
 WITHOUT_CLAIMS = ";".join(f"alter function pgbaton.{name} rename to old_{name}" for name in CLAIMS)
+BROKEN_CLOCK = """
+    create or replace function pgbaton._now() returns timestamptz language plpgsql
+    as $$ begin return missing(); end $$
+"""
 ADVICE = "restart it with the package of the database's version"
 
 
@@ -58,17 +62,19 @@ def test_an_idle_worker_exits_and_leaves_the_next_job_alone(dsn, client, conn):
     assert client.get_job(second).attempt == 0
 
 
-def test_a_function_that_a_users_trigger_lacks_does_not_end_the_worker(dsn, client, conn, caplog):
+@pytest.mark.slow
+def test_a_function_that_is_missing_inside_a_call_does_not_end_the_worker(
+    dsn, client, conn, caplog
+):
     worker = Worker(dsn)
     worker.handler("orders")(lambda job: None)
-    conn.execute(
-        "create function broken() returns trigger language plpgsql"
-        " as $$ begin perform missing(); return null; end $$;"
-        " create trigger broken after insert on pgbaton.job_history execute function broken()"
-    )
+    [(clock,)] = conn.execute("select pg_get_functiondef('pgbaton._now'::regproc)")
+    first = client.enqueue_job("orders", singleton_key="k")
     with running(worker):
-        client.enqueue_job("orders", singleton_key="k")
+        wait_until(lambda: client.get_job(first).state == "completed")
+        with conn.transaction():
+            [(second,)] = conn.execute("select pgbaton.enqueue_job('orders', singleton_key => 'k')")
+            conn.execute(BROKEN_CLOCK)
         wait_until(lambda: "missing()" in caplog.text)
-        conn.execute("drop function broken cascade")
-        later = client.enqueue_job("orders", singleton_key="other")
-        wait_until(lambda: client.get_job(later).state == "completed")
+        conn.execute(clock)
+        wait_until(lambda: client.get_job(second).state == "completed")
