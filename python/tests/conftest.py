@@ -9,6 +9,7 @@ A server that was asked for and is not there is an error, not a skip.
 from __future__ import annotations
 
 import gc
+import logging
 import os
 import uuid
 from collections.abc import Callable, Generator, Iterator
@@ -226,3 +227,12 @@ def clock(db: Session) -> Iterator[Clock]:
     """Stops the clock of pgbaton; the test moves it."""
     with Clock(db.conn) as stopped:
         yield stopped
+
+
+@pytest.fixture(autouse=True)
+def worker_log_level() -> Iterator[None]:
+    """Undoes what `pgbaton serve` sets, which would hide a worker's lines from later tests."""
+    logger = logging.getLogger("pgbaton.worker")
+    level = logger.level
+    yield
+    logger.setLevel(level)
