@@ -132,21 +132,6 @@ def test_retention_stops_at_its_deadline_and_continues_in_the_next_call(db, cloc
     assert sum(expired) == 2000
 
 
-def test_emptying_a_day_stops_at_its_deadline(db, clock, day):
-    db.rows("select pgbaton.create_queue('q', retention => '1 day')")
-    db.enqueue_batch("q", 2000)
-    clock.advance("3 days")
-    db.begin()
-    db.rows(
-        "create or replace function pgbaton._is_past(deadline timestamptz) returns boolean"
-        " language sql as 'select true'"
-    )
-    maintain(db)
-    left = db.one(f"select count(*) from pgbaton.job_{day}")  # noqa: S608
-    db.rollback()
-    assert 0 < left < 2000
-
-
 def test_budgets_end_well_before_the_statement_timeout(db):
     db.rows("set statement_timeout = '30s'")
     assert db.rows(
@@ -156,8 +141,8 @@ def test_budgets_end_well_before_the_statement_timeout(db):
     ) == [(True, False)]
 
 
-def test_an_older_snapshot_drops_no_day(
-    open_session: Open, db: Session, clock: Clock, day: str, sound: Sound
+def test_maintenance_on_an_older_snapshot_keeps_a_late_completion(
+    open_session: Open, db: Session, clock: Clock, sound: Sound
 ) -> None:
     db.rows("select pgbaton.create_queue('q', retention => '1 day', lease => '30 days')")
     jobs = db.enqueue_batch("q", 20)
@@ -173,9 +158,7 @@ def test_an_older_snapshot_drops_no_day(
     assert db.rows("select id from pgbaton.finished_jobs where id = %s", late[0]) == [(jobs[19],)]
 
 
-def test_two_sessions_run_a_schedule_once(
-    open_session: Open, db: Session, clock: Clock, day: str
-) -> None:
+def test_two_sessions_run_a_schedule_once(open_session: Open, db: Session, clock: Clock) -> None:
     db.rows("select pgbaton.create_queue('q')")
     db.rows("select pgbaton.create_schedule('s', 'q', '* * * * *')")
     clock.advance("1 minute")

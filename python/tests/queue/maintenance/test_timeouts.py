@@ -217,7 +217,6 @@ BACKLOGS = {
 }
 WITHOUT_BACKLOG = {
     "note of the time": "writes one row",
-    "days": "drops at most 16 days of empty tables",
     "inbox": "truncates one table",
 }
 AT_THEIR_OWN_PACE = {"lost events", "keys", "lost turns", "sleepers"}
