@@ -45,7 +45,7 @@ def test_a_worker_exits_once_its_running_job_has_ended(dsn, client, conn, change
     assert ended == [True]
 
 
-def test_an_idle_worker_exits_and_leaves_the_next_job_alone(dsn, client, conn):
+def test_an_idle_worker_exits_and_leaves_the_next_job_alone(dsn, client, conn, caplog):
     worker = Worker(dsn)
     worker.handler("orders")(lambda job: None)
     first = client.enqueue_job("orders", singleton_key="k")
@@ -60,6 +60,7 @@ def test_an_idle_worker_exits_and_leaves_the_next_job_alone(dsn, client, conn):
         finally:
             worker.stop()
     assert client.get_job(second).attempt == 0
+    assert "queue error" not in [getattr(one, "pgbaton_event", "") for one in caplog.records]
 
 
 @pytest.mark.slow

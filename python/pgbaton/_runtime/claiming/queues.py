@@ -90,6 +90,8 @@ class Queues:
 
     async def note_error(self, names: list[str], error: Exception) -> None:
         """Records a claim's error, and raises it if it shows that the worker is misconfigured."""
+        if self._context.error is not None:  # the worker is stopping for it
+            return
         if len(names) > 1:
             self._retry_at.update(dict.fromkeys(names, 0.0))
             return
