@@ -8,6 +8,7 @@ as $$
 declare
     v_next_xid constant bigint := pg_snapshot_xmax(pg_current_snapshot())::text::bigint;
     v_running_xids constant xid8[] := array(select pg_snapshot_xip(pg_current_snapshot()));
+    v_floor constant bigint := pgbaton._event_floor();
     v_producers xid[];
     v_count integer;
 begin
@@ -48,7 +49,8 @@ begin
             select o.id from (select distinct n.queue_id, n.blockers from blocked as n) as b
             cross join lateral (
                 select n.id from pgbaton.baton_release as n
-                where n.queue_id = b.queue_id and n.singleton_key is null and n.blockers = b.blockers
+                where n.queue_id = b.queue_id and n.singleton_key is null and n.id + 0 >= v_floor
+                    and n.blockers = b.blockers
                 for update skip locked
             ) as o
         ))

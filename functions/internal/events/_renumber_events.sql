@@ -1,16 +1,20 @@
 -- Gives new ids to the events that a long transaction committed below the event watermark, so that claims read them.
--- The sweep cannot always process them itself: their keys may be locked, or its snapshot too old. Takes up to 10,000,
--- and skips locked rows. proven: the argument of _event_watermark.
+-- The sweep cannot always process them itself: their keys may be locked, or its snapshot too old. Unless there is a
+-- backlog, it also renumbers those that stay while later ones go, since the watermark cannot pass them.
+-- Takes up to 10,000, and skips locked rows. proven: the argument of _event_watermark.
 create or replace function pgbaton._renumber_events(proven xid8)
 returns void
 language plpgsql volatile
 as $$
 declare
     v_from constant bigint := pgbaton._event_watermark(proven);
-    v_to constant bigint := pgbaton._event_watermark();
+    v_to bigint := pgbaton._event_watermark();
     v_limit constant integer := pgbaton._row_limit_in_time(10000);
     v_queue_ids integer[];
 begin
+    if not exists (select from pgbaton.baton_release as r where r.id >= v_to order by r.id offset 100) then
+        v_to := greatest(v_to, pg_sequence_last_value('pgbaton.baton_release_id_seq') - 64);
+    end if;
     with renumbered as (
         update pgbaton.baton_release as r set id = default
         where r.id = any (array(

@@ -168,3 +168,17 @@ def test_short_transactions_shorten_no_sleep(db, clock, producer):
     enqueue_later(producer, "1 hour")
     pass_time(db, clock, 8)
     assert sleep(db) == POLL
+
+
+@pytest.mark.parametrize("open_for", [8, 27, 95])
+@pytest.mark.parametrize("producer", ["fifo"], indirect=True)
+def test_an_event_below_the_floor_ends_the_sleep_by_the_next_sweep(db, clock, producer, open_for):
+    producer.begin("repeatable read")
+    job = producer.enqueue("q", "k")
+    event = producer.one("select id from pgbaton.baton_release")
+    db.rows("select nextval('pgbaton.baton_release_id_seq') from generate_series(1, 99)")
+    pass_time(db, clock, open_for)
+    producer.commit()
+    assert db.one("select pg_sequence_last_value('pgbaton.release_floor_seq')") > event
+    assert seconds_until_claimable(db, clock) <= SWEEP
+    assert list(db.claim("q")) == [job]
