@@ -22,7 +22,7 @@
 -- longest_wait: how long its jobs may wait for a worker, or under a limit or a pause, before that is an alarm. Set it
 -- for bulk work. Null: as for the whole database.
 -- max_lost_leases: 3 to 1000. A job that has lost its lease this often, as by killing its workers, becomes a dead
--- letter. Its last loss counts only if it ran apart from other such jobs. Null: only max_attempts applies.
+-- letter. Its last loss counts only if its worker held no other job. Null: only max_attempts applies.
 -- An existing queue is compared with longest_wait and max_lost_leases only if they are given.
 -- Raises PB007 if it exists with other settings, or 22004, 22023 or 2202E for a bad argument.
 create or replace function pgbaton.create_queue(

@@ -17,6 +17,9 @@ begin
             (select max(r.id) from pgbaton.baton_release as r), (select max(r.id) from pgbaton.rewind as r)
         )),
         ('pgbaton.cohort_seq', (select max(s.cohort) from pgbaton.suspect_job as s)),
+        ('pgbaton.solo_seq', (
+            select 1 where exists (select from pgbaton.suspect_job as s where s.worker_id is not null)
+        )),
         ('pgbaton.edge_seq', (
             select 1 where exists (select from pgbaton.job_wait) or exists (select from pgbaton.queue_limit)
                 or exists (select from pgbaton.tenant_limit)

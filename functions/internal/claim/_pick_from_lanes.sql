@@ -140,7 +140,7 @@ begin
             v_lanes.watermarks[v_lane] := v_no_bound - v_step;  -- so that this claim does not advance it again
             v_lanes.starts[v_lane] := v_no_bound;
         end if;
-        exit when v_missing = 0;
+        exit when v_missing = 0 or v_cohort < 0;
         v_lanes.heads[v_lane] := case
             when v_until = v_no_bound then null
             when cardinality(v_lanes.lane_ids) = 1 then v_until + 1

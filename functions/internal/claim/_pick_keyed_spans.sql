@@ -25,16 +25,16 @@ declare
     v_later timestamptz;  -- when the rate of a job's key allows it to start; null means now
 begin
     open v_spans;
-    while missing > 0 loop
+    while missing > 0 and (cohort < 0) is not true loop
         fetch v_spans into v_span;
         exit when not found;
         first_position := coalesce(first_position, v_span.position);
         if v_span.state = 'unknown_retry' and cohort is null and pgbaton._cohort_of(v_span.lo) > 0 then
-            cohort := coalesce(pgbaton._held_cohort(worker_id), pgbaton._cohort_of(v_span.lo));
+            cohort := pgbaton._choose_cohort(worker_id, v_span.lo, missing = batch_size);
             from_position := v_span.position + 1;
             close v_spans;
             open v_spans;  -- now without the other cohorts
-            continue when pgbaton._cohort_of(v_span.lo) <> cohort;
+            continue when cohort >= 0 and pgbaton._cohort_of(v_span.lo) <> cohort;
         end if;
 
         v_allowed := least(missing, v_span.hi - v_span.lo + 1);

@@ -1,8 +1,7 @@
 -- Locks spans in a range of one lane of a standard queue, for _pick_from_lanes, which explains the results. It locks
 -- them one by one, because locking more than are needed would starve the other workers.
 -- missing: how many jobs the claim still needs. first_position: that of the first span found.
--- cohort: the only cohort that the worker may take. It is set at the first isolated job: to the cohort that the worker
--- already holds, or else to that of the job.
+-- cohort: the only cohort that the worker may take. _choose_cohort sets it at the first isolated job.
 -- limited_id: the queue, if it has limits. admitted: how many jobs they have admitted in this claim; null means none.
 -- is_at_limit: they admit no more.
 create or replace function pgbaton._pick_plain_spans(
@@ -25,16 +24,16 @@ declare
     v_allowed bigint;  -- how many jobs of the span the limits admit
 begin
     open v_spans;
-    while missing > 0 loop
+    while missing > 0 and (cohort < 0) is not true loop
         fetch v_spans into v_span;
         exit when not found;
         first_position := coalesce(first_position, v_span.position);
         if v_span.state = 'unknown_retry' and cohort is null and pgbaton._cohort_of(v_span.lo) > 0 then
-            cohort := coalesce(pgbaton._held_cohort(worker_id), pgbaton._cohort_of(v_span.lo));
+            cohort := pgbaton._choose_cohort(worker_id, v_span.lo, missing = batch_size);
             from_position := v_span.position + 1;
             close v_spans;
             open v_spans;  -- now without the other cohorts
-            continue when pgbaton._cohort_of(v_span.lo) <> cohort;
+            continue when cohort >= 0 and pgbaton._cohort_of(v_span.lo) <> cohort;
         end if;
 
         if limited_id is not null then

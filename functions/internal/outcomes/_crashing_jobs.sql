@@ -1,5 +1,6 @@
--- Those jobs of these detached spans that have now reached their queue's max_lost_leases. Only a job that ran in a
--- cohort of its own counts, since any other may have died beside the one that is at fault.
+-- Those jobs of these detached spans that have now reached their queue's max_lost_leases, and ran alone. A job may have
+-- died beside the one at fault if its worker holds another, or has lost another since the claim. So call this after
+-- the losses are in lost_attempt.
 create or replace function pgbaton._crashing_jobs(spans pgbaton.span[])
 returns bigint[]
 language plpgsql volatile
@@ -7,10 +8,17 @@ as $$
 begin
     return array(
         select s.lo from unnest(spans) as s
-        cross join lateral (select n.cohort from pgbaton.suspect_job as n where n.job_id = s.lo offset 0) as j
-        where case when s.lo = s.hi and j.cohort is not null then
-            pgbaton._lost_leases(s.lo) >= pgbaton._queue_setting(s.queue_id, 'max_lost_leases')::integer
-            and not exists (select from pgbaton.suspect_job as n where n.cohort = j.cohort offset 1)
+        where case when s.lo = s.hi and pgbaton._reaches_max_lost_leases(s.lo, s.queue_id, 0) then
+            not exists (select from pgbaton.held_span as h where h.worker_id = s.worker_id)
+            and not exists (
+                select from pgbaton.queue as q
+                cross join lateral (
+                    select from pgbaton.lost_attempt as a
+                    where a.queue_id = q.id and a.lost_at >= s.claimed_at and a.worker_id = s.worker_id
+                        and a.job_id <> s.lo
+                    offset 0
+                ) as a
+            )
         end
     );
 end;

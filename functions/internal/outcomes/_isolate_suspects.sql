@@ -20,8 +20,7 @@ begin
     ), isolated as (
         select
             l.job_id, l.lo, l.hi, l.worker_id, case
-                when l.has_one_attempt or pgbaton._lost_leases(l.job_id) + 1
-                    >= pgbaton._queue_setting(l.queue_id, 'max_lost_leases')::integer then l.job_id
+                when l.has_one_attempt or pgbaton._reaches_max_lost_leases(l.job_id, l.queue_id, 1) then l.job_id
             end as alone,
             ntile(10) over (partition by l.worker_id order by l.job_id) as tenth
         from lost as l
@@ -35,7 +34,8 @@ begin
         select unnest(c.job_ids), c.cohort from cohorts as c
         union all
         select l.job_id, null from lost as l where not l.was_lost_before
-        on conflict on constraint suspect_job_pkey do update set cohort = excluded.cohort
+        on conflict on constraint suspect_job_pkey do update
+        set cohort = excluded.cohort, worker_id = null, wait_until = null
     )
     select array_agg(distinct i.lo order by i.lo) into v_to_split from isolated as i where i.lo < i.hi;
     if v_to_split is null then

@@ -80,8 +80,8 @@ class QueueCalls(Caller):
                 a pause, before that is an alarm. Set it for bulk work. None: as for the whole
                 database.
             max_lost_leases (int): 3 to 1000. A job that has lost its lease this often, as by
-                killing its workers, becomes a dead letter. Its last loss counts only if it ran
-                apart from other such jobs. None: only max_attempts applies.
+                killing its workers, becomes a dead letter. Its last loss counts only if its
+                worker held no other job. None: only max_attempts applies.
         """
         self._run(
             "create_fifo_queue",
@@ -161,8 +161,8 @@ class QueueCalls(Caller):
                 a pause, before that is an alarm. Set it for bulk work. None: as for the whole
                 database.
             max_lost_leases (int): 3 to 1000. A job that has lost its lease this often, as by
-                killing its workers, becomes a dead letter. Its last loss counts only if it ran
-                apart from other such jobs. None: only max_attempts applies.
+                killing its workers, becomes a dead letter. Its last loss counts only if its
+                worker held no other job. None: only max_attempts applies.
         """
         self._run(
             "create_queue",
