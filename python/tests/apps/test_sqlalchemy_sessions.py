@@ -4,6 +4,7 @@ import asyncio
 
 import dsns
 import pytest
+from servers import installed_server
 from sqlalchemy import column, create_engine, exc, make_url, table
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
@@ -47,3 +48,16 @@ def test_two_engines_are_ambiguous(dsn):
 def test_the_url_of_an_engine_is_a_dsn(dsn):
     with Client(url(dsn, "asyncpg").render_as_string(hide_password=False)) as client:
         assert client.list_queues() == []
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+def test_a_two_phase_session_commits_beside_an_idle_worker(driver):
+    with installed_server(settings={"max_prepared_transactions": "1"}) as server:
+        dsn = server.dsn(tcp=True)
+        with Client(dsn) as client:
+            client.create_queue("q")
+            client.wait_for_jobs("idle")
+            engine = create_engine(url(dsn, driver), poolclass=NullPool)
+            with Session(engine, twophase=True) as session, session.begin():
+                job_id = Client(connection=session).enqueue_job("q")
+            assert [job.id for job in client.claim_job_batch("idle")] == [job_id]

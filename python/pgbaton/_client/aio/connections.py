@@ -74,6 +74,8 @@ class SqlAlchemyAdapter(DriverAdapter):
 
     async def _answers(self, function: str, given: Required, kind: type | None) -> list[str | None]:
         connection = await self._connection()
+        if drivers.is_two_phase(connection):  # PostgreSQL cannot prepare a notification
+            await connection.execute(drivers.plain("set local pgbaton.notify = off"))
         result = await connection.execute(*drivers.text_clause(function, given, kind))
         return list(result.scalars())
 

@@ -75,6 +75,8 @@ class SqlAlchemyAdapter(DriverAdapter):
 
     def _answers(self, function: str, given: Required, kind: type | None) -> list[str | None]:
         connection = self._connection()
+        if drivers.is_two_phase(connection):  # PostgreSQL cannot prepare a notification
+            connection.execute(drivers.plain("set local pgbaton.notify = off"))
         result = connection.execute(*drivers.text_clause(function, given, kind))
         return list(result.scalars())
 
