@@ -122,11 +122,13 @@ begin
         end;
     return next;
 
-    select age(d.datfrozenxid) into v_xids from pg_database as d where d.datname = current_database();
+    -- Shared row locks use multixact ids, which wrap around in the same way.
+    select greatest(age(d.datfrozenxid), mxid_age(d.datminmxid)) into v_xids
+    from pg_database as d where d.datname = current_database();
     check_name := 'transaction ids';
     is_warn := v_xids > 1000000000;
     is_bad := v_xids > 1700000000;
-    detail := format('The oldest transaction id that is not frozen is %s transactions old.', v_xids) || case
+    detail := format('The oldest transaction or multixact id that is not frozen has an age of %s.', v_xids) || case
             when is_warn then ' At two billion the server refuses writes. Autovacuum freezes ids unless something '
                 'holds it back; see the checks above. "vacuum freeze" does it immediately.'
             else ''
