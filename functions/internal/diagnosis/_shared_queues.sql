@@ -14,6 +14,7 @@ declare
     v_workers text[];
     v_queues integer[];
     v_groups integer[];
+    v_group_of jsonb;  -- by queue
     v_has_changed boolean := true;
 begin
     with subscribed as materialized (
@@ -44,12 +45,18 @@ begin
     ) as e (worker_id, queue_id);
     v_groups := v_queues;
     while v_has_changed loop
-        select array_agg(e.worker_id), array_agg(e.queue_id), array_agg(e.reached), bool_or(e.reached <> e.known)
-        into v_workers, v_queues, v_groups, v_has_changed
+        select
+            array_agg(e.worker_id), array_agg(e.queue_id), array_agg(e.reached), bool_or(e.reached <> e.known),
+            jsonb_object_agg(e.queue_id, e.reached)
+        into v_workers, v_queues, v_groups, v_has_changed, v_group_of
         from (
-            select n.*, min(n.of_worker) over (partition by n.queue_id) as reached
+            select n.*, min(n.of_worker) over (partition by n.known) as reached
             from (
-                select u.*, min(u.known) over (partition by u.worker_id) as of_worker
+                -- Groups merge whole and follow their lowest queue, so a long chain takes few rounds.
+                select
+                    u.*,
+                    min(least(u.known, (v_group_of ->> u.known::text)::integer)) over (partition by u.worker_id)
+                        as of_worker
                 from unnest(v_workers, v_queues, v_groups) as u (worker_id, queue_id, known)
             ) as n
         ) as e;
