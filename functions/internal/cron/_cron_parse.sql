@@ -13,6 +13,8 @@ declare
         "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@weekly": "0 0 * * 0",
         "@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *"
     }';
+    v_quartz constant text := 'To convert from Quartz, omit the seconds, write * for ?, and name the weekdays: '
+        'Sunday is 0 here and 1 there.';
     v_text constant text := btrim(cron, E' \t');
     v_fields constant text[] := regexp_split_to_array(coalesce(v_macros ->> lower(v_text), v_text), E'[ \t]+');
 begin
@@ -20,7 +22,11 @@ begin
         raise exception using
             errcode = case when cron is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
             message = format('cron expression %s does not have five fields', coalesce(quote_literal(cron), 'null')),
-            hint = 'The fields are minute, hour, day of month, month and weekday, for example 0 9 * * MON-FRI.';
+            hint = 'The fields are minute, hour, day of month, month and weekday, for example 0 9 * * MON-FRI. '
+                || v_quartz;
+    elsif '?' = any (v_fields) then
+        raise exception using
+            errcode = 'invalid_parameter_value', message = 'cron field "?" is not valid', hint = v_quartz;
     end if;
     minutes := pgbaton._cron_field(v_fields[1], 0, 59);
     hours := pgbaton._cron_field(v_fields[2], 0, 23);

@@ -10,7 +10,10 @@ begin
     if max_running not between 1 and 1000 or key_limit not between 1 and 1000 then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('max_running of %s or key_limit of %s is out of range', max_running, key_limit),
+            message = case
+                when max_running not between 1 and 1000 then format('max_running of %s is out of range', max_running)
+                else format('key_limit of %s is out of range', key_limit)
+            end,
             hint = 'Pass 1 to 1000, or null for no limit. To start no jobs at all, call pgbaton.pause_queue().';
     end if;
     perform pgbaton._check_rate('rate', rate_count, rate_interval, rate_burst, 1000000);
