@@ -1,6 +1,7 @@
--- The outcomes of the jobs that a running job waited for, each with its result and last error, ordered by id; no rows
--- if it had no dependencies. It is meant for the worker that runs the job. A queue-restricted worker learns nothing
--- about jobs in queues that it may neither work on nor monitor. The outcomes are kept while the job is live.
+-- The outcomes of the jobs that a running job waited for, each with its result and last error; no rows if it had no
+-- dependencies. They come in the order of after and then after_ordinals, each job once. It is meant for the worker that
+-- runs the job. A queue-restricted worker learns nothing about jobs in queues that it may neither work on nor monitor.
+-- The outcomes are kept while the job is live.
 -- lease_token: from the claim; null skips the check.
 -- Raises PB002 (no such job), PB003 (not running), PB004 (lease lost) or 22004.
 create or replace function pgbaton.parent_outcomes(job_id bigint, lease_token bigint default null)

@@ -11,12 +11,17 @@ declare
     v_parent_ids bigint[];
 begin
     select
-        array_agg(distinct p.id), min(p.ordinal) filter (where p.id is null)
+        array_agg(p.id order by p.no), min(p.ordinal) filter (where p.id is null)
     into v_parent_ids, v_refused
     from (
-        select a.id, null as ordinal from unnest(request.after) as a (id)
-        union all
-        select (outcomes[n.ordinal]).job_id, n.ordinal from unnest(request.after_ordinals) as n (ordinal)
+        select u.id, min(u.no) as no, min(u.ordinal) as ordinal
+        from (
+            select a.id, a.no, null as ordinal from unnest(request.after) with ordinality as a (id, no)
+            union all
+            select (outcomes[n.ordinal]).job_id, coalesce(cardinality(request.after), 0) + n.no, n.ordinal
+            from unnest(request.after_ordinals) with ordinality as n (ordinal, no)
+        ) as u
+        group by u.id
     ) as p;
     if v_refused is not null then
         raise exception using

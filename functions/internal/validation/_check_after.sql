@@ -1,5 +1,5 @@
--- Checks the dependencies of a job, and returns the ids in after, sorted and distinct. ordinals: its parents within the
--- same list. row_no: its number in a list, for messages. Raises 22023.
+-- Checks the dependencies of a job, and returns the distinct ids of after in their order. ordinals: its parents within
+-- the same list. row_no: its number in a list, for messages. Raises 22023.
 create or replace function pgbaton._check_after(
     after bigint[], on_failed text, ordinals integer[] default null, row_no bigint default null
 )
@@ -35,6 +35,6 @@ begin
             ),
             hint = 'A job can wait for at most 100,000 jobs. Split them among intermediate jobs and wait for those.';
     end if;
-    return array(select distinct a.id from unnest(after) as a (id) order by a.id);
+    return array(select a.id from unnest(after) with ordinality as a (id, no) group by a.id order by min(a.no));
 end;
 $$;
