@@ -1,7 +1,7 @@
 -- One row that says whether a queue has tenants, until when a worker has paused the whole queue, and which limits apply
 -- to tenants without their own. Producers and workers may call it too.
 -- paused_until: the end of a pause that a handler has put on the whole queue.
--- ignores_tenants: a tag "tenant:NAME" deserves a warning, since set_tenant_mode was never called for the queue.
+-- ignores_tenants: set_tenant_mode was never called, so a tag "tenant:NAME" would have no effect, and is refused.
 -- May be null: paused_until, max_running, rate_count, rate_interval.
 -- Raises PB001, PB009 (the caller may not enqueue into, work on or monitor the queue) or 22004.
 create or replace function pgbaton.get_tenant_mode(queue text)
@@ -28,9 +28,7 @@ begin
     select p.ends_at into paused_until from pgbaton._paused_until(v_queue.id, '', v_now) as p;
     select l.max_running, l.rate_count, l.rate_interval into max_running, rate_count, rate_interval
     from pgbaton._tenant_limit(v_queue.id, '') as l;
-    ignores_tenants := not has_tenants and not exists (
-        select from pgbaton.setting as s where s.queue_id = v_queue.id and s.name = 'tenant_warning'
-    );
+    ignores_tenants := not has_tenants and not pgbaton._are_labels(v_queue, 'tenants');
     return next;
 end;
 $$;

@@ -13,8 +13,8 @@
 -- The other parameters are as in enqueue_job, and apply to each job.
 -- Sends the notice 01B02 if other schedules share its key in a short, stately or exclusive queue.
 -- Sends the notice 01B08 if its cron expression is new and has both a day and a weekday, of which either is enough.
--- Raises PB001, PB005, PB009, PB010, PB011, 22004 or 22023 (also for an unknown time zone, or an expression that never
--- matches).
+-- Raises PB001, PB003, PB005, PB009, PB010, PB011, 22004 or 22023 (also for an unknown time zone, or an expression that
+-- never matches).
 create or replace function pgbaton.create_schedule(
     name text,
     queue text,

@@ -11,7 +11,7 @@
 -- that definition.
 -- Sends the notice 01B02 if other schedules share its key in a short, stately or exclusive queue.
 -- Sends the notice 01B08 if its cron expression is new and has both a day and a weekday, of which either is enough.
--- Raises PB001, PB005, PB009, PB010, PB011, 22004 or 22023.
+-- Raises PB001, PB003, PB005, PB009, PB010, PB011, 22004 or 22023.
 create or replace function pgbaton.declare_schedule(
     name text,
     queue text,

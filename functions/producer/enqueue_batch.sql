@@ -4,7 +4,7 @@
 -- singleton_keys: one for each payload, null for none; required in a FIFO queue.
 -- The other parameters are as in enqueue_job, and apply to all jobs.
 -- All or nothing; the message says which payload or key was refused.
--- Raises PB001, PB005, PB006 (the policy allows no further job of a key), PB009, PB010, PB011, 2202E (arrays of
+-- Raises PB001, PB003, PB005, PB006 (the policy allows no further job of a key), PB009, PB010, PB011, 2202E (arrays of
 -- different lengths), 22004 or 22023.
 create or replace function pgbaton.enqueue_batch(
     queue text,

@@ -1,12 +1,14 @@
 -- Enqueues a job in each queue that is subscribed to the topic and returns their ids, if any. It runs in your
 -- transaction, so each subscription gets its jobs in commit order.
 -- topic: dot-separated words, such as order.paid; up to 255 bytes.
--- singleton_key: the name of the queue by default, so that a FIFO queue keeps all its deliveries in order.
+-- singleton_key: the name of the queue by default, so that a FIFO queue keeps all its deliveries in order. A standard
+-- queue takes that default, but refuses a key that you pass, unless its keys are labels.
 -- The other parameters are as in enqueue_job.
 --
 -- Queues that the caller may not enqueue into are skipped. A queue whose policy allows no further job of the key gets
 -- no job, and the id of its existing job is returned.
--- Raises PB009, PB010, PB011, 2202E, 22004 or 22023; then no queue gets a job.
+-- Raises PB003 (a queue would ignore the key or tenant), PB009, PB010, PB011, 2202E, 22004 or 22023; then no queue
+-- gets a job.
 create or replace function pgbaton.publish(
     topic text,
     payload jsonb,
@@ -30,13 +32,15 @@ set jit = off
 as $$
 declare
     v_allowed constant integer[] := pgbaton._allowed_queues('enqueue');
-    v_queue text;
+    v_name text;
+    v_queue pgbaton.queue;
+    v_request pgbaton.enqueue_request;
 begin
     perform pgbaton._check_topic(topic, false);
     perform pgbaton._check_payload(payload);
     perform pgbaton._check_headers(headers), pgbaton._check_deadline(expires_at, expires_in);
     -- In the order of queue ids, so that two publishers cannot deadlock.
-    for v_queue in
+    for v_name in
         select q.name
         from pgbaton.queue as q
         where q.id in (
@@ -45,9 +49,24 @@ begin
         ) and (v_allowed is null or q.id = any (v_allowed))
         order by q.id
     loop
-        return next pgbaton.enqueue_job(
-            v_queue, payload, priority, coalesce(singleton_key, v_queue), job_type, tags, run_at, delay,
-            on_duplicate => 'skip', headers => headers, expires_at => expires_at, expires_in => expires_in
+        v_queue := pgbaton._lock_queue_shared(v_name);
+        v_request := null;
+        v_request.payload := payload;
+        v_request.priority := priority;
+        v_request.job_type := job_type;
+        v_request.tags := tags;
+        v_request.run_at := run_at;
+        v_request.delay := delay;
+        v_request.headers := headers;
+        v_request.on_duplicate := 'skip';
+        v_request.on_failed := 'wait';
+        -- The default key asks for no order, so it is not refused. It is stored all the same, so that set_fifo_mode
+        -- orders the jobs that wait.
+        v_request.singleton_key := coalesce(singleton_key, case when v_queue.policy <> 'standard' then v_name end);
+        v_request := pgbaton._check_request(v_queue, v_request, ordinal => null);
+        v_request.singleton_key := coalesce(singleton_key, v_name);
+        return next pgbaton._add_request(
+            v_queue, v_request, pgbaton._next_job_id(), pgbaton._expiry_time(expires_at, expires_in, v_request.run_at)
         );
     end loop;
 end;

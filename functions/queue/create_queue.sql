@@ -1,9 +1,10 @@
 -- Creates a queue; does nothing if it exists with the same settings.
 -- queue: its name, 1 to 63 bytes without control characters.
--- policy: the rule for jobs with the same singleton_key. standard: keys are ignored; fifo: they run one at a time, in
--- enqueue order; singleton: at most one runs; short: at most one has not been claimed yet; stately: at most one runs,
--- one has not been claimed yet and one waits for a retry; exclusive: at most one waits or runs. Only in fifo do dead
--- letters count. Except in fifo, all jobs without a key are treated as sharing one key.
+-- policy: the rule for jobs with the same singleton_key. standard: keys are refused, unless set_fifo_mode has declared
+-- them labels; fifo: they run one at a time, in enqueue order; singleton: at most one runs; short: at most one has not
+-- been claimed yet; stately: at most one runs, one has not been claimed yet and one waits for a retry; exclusive: at
+-- most one waits or runs. Only in fifo do dead letters count. Except in fifo, all jobs without a key are treated as
+-- sharing one key.
 -- on_exhausted: whether a permanently failed job of a FIFO queue keeps its key until retry_job, skip_job or delete_job
 -- (block), or the next job runs (continue).
 -- max_attempts: attempts per job, 1 to 1000000000; null is unlimited. With the defaults a job fails permanently after

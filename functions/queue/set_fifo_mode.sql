@@ -1,6 +1,7 @@
 -- Turns strict order per key on or off. On: the jobs of each key are ordered by their enqueue, and the first holds the
 -- key. Running jobs finish concurrently, but are ordered if they run again; jobs without a key stay unordered. Off: all
 -- waiting jobs become claimable, which needs force if there are any. Waits for open producers, and reads all live jobs.
+-- Off also declares that keys are only labels, even if order was never on. Without that, a standard queue refuses keys.
 -- enabled: on or off.
 -- force: turns it off even if jobs wait for another one of their key.
 -- Raises PB001, PB003 (the policy is neither standard nor fifo; off, with a rate per key), PB006 (on, if a job would
@@ -25,6 +26,11 @@ begin
             errcode = 'null_value_not_allowed',
             message = 'enabled is null',
             hint = 'Pass true or false.';
+    elsif not enabled and v_queue.policy = 'standard' then
+        if pgbaton._declare_labels(v_queue.id, 'keys') then
+            perform pgbaton._audit_change('set_fifo_mode', queue, 'false', 'keys from refused to labels');
+        end if;
+        return;
     elsif enabled = (v_queue.policy = 'fifo') then
         return;
     elsif enabled and v_queue.policy <> 'standard' then
@@ -38,6 +44,7 @@ begin
         perform pgbaton._refuse_cyclic_order(v_queue);
     else
         perform pgbaton._disable_key_order(v_queue, coalesce(force, false));
+        perform pgbaton._declare_labels(v_queue.id, 'keys');
         if v_queue.is_limited then
             perform pgbaton._drop_key_limit(v_queue);  -- locks the queue's row, so it must follow the spans
         end if;

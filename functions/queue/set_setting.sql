@@ -3,9 +3,7 @@
 -- The parameter pgbaton.longest_wait overrides it. With queue, it overrides both for that queue, and also says how long
 -- the queue may be paused.
 -- max_lost_leases: with queue, as for create_queue; no limit by default.
--- key_warning: with queue, off says that the keys of a standard queue are only labels, so that ignores_keys is false
--- and nothing warns about them; on by default.
--- name: longest_wait, max_lost_leases or key_warning.
+-- name: longest_wait or max_lost_leases.
 -- value: the new value; null restores the default.
 -- queue: the queue that it applies to; only longest_wait can also be set without one.
 -- Raises PB001, PB009, 22004 or 22023.
@@ -16,10 +14,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
     v_queue pgbaton.queue;
-    v_default constant text := case
-        when name = 'key_warning' then 'on'
-        when queue is null then '15 minutes'
-    end;
+    v_default constant text := case when queue is null then '15 minutes' end;
     v_old text;
 begin
     perform pgbaton._check_setting(name, value, queue);

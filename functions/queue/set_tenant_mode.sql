@@ -1,7 +1,7 @@
 -- Turns fairness between tenants on or off. On: a tag "tenant:NAME" names the tenant of a new job; without one it is
 -- "default". Tenants with claimable jobs take turns, whatever their backlog, and do not count against max_lanes.
 -- Off: removes the limits and pauses of tenants. Either way, jobs that are already enqueued keep their place.
--- Turning it off also says that such tags are only labels, so that nothing warns about them (get_tenant_mode).
+-- Off also declares that such tags are only labels, even if it was never on. Until either call, the queue refuses them.
 -- enabled: on or off.
 -- Raises PB001, PB009, 22004, 22023 (a schedule of the queue has several tenants) or 40001.
 create or replace function pgbaton.set_tenant_mode(queue text, enabled boolean default true)
@@ -36,8 +36,9 @@ begin
         delete from pgbaton.timed_pause as p where p.queue_id = v_queue.id and p.tenant > '';
     end if;
     if not enabled then
-        insert into pgbaton.setting (queue_id, name, value) values (v_queue.id, 'tenant_warning', 'off')
-        on conflict do nothing;
+        if pgbaton._declare_labels(v_queue.id, 'tenants') and not v_queue.has_tenants then
+            perform pgbaton._audit_change('set_tenant_mode', queue, 'false', 'tenants from refused to labels');
+        end if;
     end if;
     if enabled = v_queue.has_tenants then
         perform pgbaton._lock_queue_shared(queue, 'operate');  -- raises 40001 if it has changed since the snapshot

@@ -3,7 +3,7 @@
 -- unaffected.
 -- on_exhausted: continue also unblocks the keys that failed jobs already block; block applies to jobs that fail later.
 -- policy: can change only while the queue has no live jobs; set_fifo_mode turns ordering on or off for a queue that has
--- jobs. Changing to a policy in which jobs hold no keys clears all key pauses.
+-- jobs. Changing to a policy in which jobs hold no keys clears all key pauses. Changing to standard makes keys labels.
 -- max_attempts: attempts per job, 1 to 1000000000.
 -- dead_letter_retention: how long dead letters are kept.
 -- longest_wait, max_lost_leases: as for create_queue. set_setting removes it.
@@ -54,6 +54,9 @@ begin
     end if;
     if policy <> v_old.policy and policy not in ('fifo', 'singleton', 'stately') then
         delete from pgbaton.paused_key as p where p.queue_id = v_old.id;  -- no call could resume them
+    end if;
+    if policy <> v_old.policy and policy = 'standard' then
+        perform pgbaton._declare_labels(v_old.id, 'keys');  -- its producers and schedules may pass keys
     end if;
     v_new.policy := coalesce(policy, v_old.policy);
     v_new.on_exhausted := coalesce(on_exhausted, v_old.on_exhausted);

@@ -1,7 +1,7 @@
 -- Trigger of the view enqueue_inbox: turns the rows of one insert into jobs, except rows of a part that was already
 -- enqueued into their queue, and rows with a duplicate dedup_id. It cannot be called directly.
--- Raises PB001, PB002 (unknown job in after), PB005, PB006 (the policy allows no further job of a key), PB009, PB010,
--- PB011, PB013, 22004 or 22023.
+-- Raises PB001, PB002 (unknown job in after), PB003, PB005, PB006 (the policy allows no further job of a key), PB009,
+-- PB010, PB011, PB013, 22004 or 22023.
 create or replace function pgbaton.enqueue_inbox_rows()
 returns trigger
 language plpgsql volatile security definer

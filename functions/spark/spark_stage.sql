@@ -10,7 +10,8 @@
 -- and on_faileds. order_nos orders the rows of the whole run.
 -- afters: the jobs that a row waits for. They must exist now and at the commit, so they cannot belong to the same run.
 -- expires_ats, expires_ins: the deadlines, with null for none. A duration counts from the commit, or a later run_at.
--- Raises PB001, PB002 (unknown job in afters), PB005, PB009, PB010, PB011, 2202E, 22004, 22023 or 22P02 (tags, afters).
+-- Raises PB001, PB002 (unknown job in afters), PB003, PB005, PB009, PB010, PB011, 2202E, 22004, 22023 or 22P02
+-- (tags, afters).
 create or replace function pgbaton.spark_stage(
     run_id text,
     attempt uuid,

@@ -12,7 +12,7 @@
 -- error_messages: the reason for each; not empty.
 -- singleton_key: that of the task; null for none.
 -- job_types: those that the caller handles in the queue; null for all.
--- Raises PB001, PB009, 2202E, 22004 or 22023.
+-- Raises PB001, PB003, PB009, 2202E, 22004 or 22023.
 create or replace function pgbaton.report_leftovers(
     worker_id text, queue text, job_ids bigint[], error_messages text[], singleton_key text default null,
     job_types text[] default null

@@ -27,3 +27,9 @@ create or replace function tap.advance(step interval)
 returns void
 language sql volatile security definer
 as $$ select tap.set_now(pgbaton._now() + step) $$;
+
+-- Lets a queue of any policy accept keys and tenants, as labels where they have no effect.
+create or replace function tap.take_labels(queue text) returns void language sql as $$
+    select pgbaton.set_fifo_mode($1, false) from pgbaton.list_queues() as l where l.queue = $1 and l.policy = 'standard';
+    select pgbaton.set_tenant_mode($1, false) from pgbaton.get_tenant_mode($1) as m where m.ignores_tenants;
+$$;

@@ -66,6 +66,7 @@ begin
     if scope <> 'queue' then
         perform pgbaton.set_tenant_mode('q');
     end if;
+    perform tap.take_labels('q');
     if scope = 'tenant' then
         perform pgbaton.set_tenant_limits('q', max_running => max_running);
     else

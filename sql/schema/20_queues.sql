@@ -91,7 +91,7 @@ create table pgbaton.setting (
 );
 comment on table pgbaton.setting is
 'Values stored by set_setting. They are in a table because only a superuser may store a custom parameter for a database
-or role.';
+or role. A row named keys or tenants says that the queue takes them as labels whenever it gives them no effect.';
 comment on column pgbaton.setting.queue_id is 'Its queue; 0 for the whole database.';
 comment on column pgbaton.setting.name is 'Name of the setting.';
 comment on column pgbaton.setting.value is 'Its value as text.';
@@ -126,13 +126,17 @@ create type pgbaton.queue_info as (
     is_paused boolean,
     created_at timestamptz,
     longest_wait interval,
-    max_lost_leases integer
+    max_lost_leases integer,
+    keys_are_labels boolean,
+    tenants_are_labels boolean
 );
 comment on type pgbaton.queue_info is
 'A queue and its settings, as create_queue took them.
 max_attempts: null is unlimited.
 dead_letter_retention: null is forever.
 longest_wait: null if that of the whole database applies.
+keys_are_labels: it is a standard queue that accepts keys, which have no effect; see set_fifo_mode.
+tenants_are_labels: it has no tenants but accepts them, without effect; see set_tenant_mode.
 May be null: max_attempts, backoff_schedule, dead_letter_retention, description, longest_wait, max_lost_leases.';
 
 create type pgbaton.subscription_info as (

@@ -5,9 +5,9 @@ declare
     v_by_folder constant jsonb := '@grants@';
     v_other constant jsonb := '{
         "pgbaton_producer": [
-            "version", "ignores_keys", "get_tenant_mode", "enqueue_inbox", "spark_inbox"
+            "version", "get_tenant_mode", "enqueue_inbox", "spark_inbox"
         ],
-        "pgbaton_worker": ["version", "ignores_keys", "get_tenant_mode", "recover_stale_jobs", "runnable_jobs"],
+        "pgbaton_worker": ["version", "get_tenant_mode", "recover_stale_jobs", "runnable_jobs"],
         "pgbaton_monitor": ["live_jobs", "finished_jobs", "jobs", "long_blocked_keys"],
         "pgbaton_operator": ["version"]
     }';

@@ -130,8 +130,6 @@ as $$
         ('list', 'info', false, null, null, null,
             'Jobs have waited `longest_wait` for a batch handler''s list to fill.'),
         ('old dead letters', 'info', false, null, null, null,
-            'A queue has dead letters, all older than an hour.'),
-        ('ignored setting', 'info', false, null, null, null,
-            'Recent jobs have keys or tenants, which their queue ignores.')
+            'A queue has dead letters, all older than an hour.')
     ) as k (kind, severity, is_alert, harm, action, covered_by, meaning)
 $$;

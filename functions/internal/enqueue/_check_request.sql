@@ -2,7 +2,7 @@
 -- delay, and after is null exactly if the job has no dependencies.
 -- ordinal: the job's position in a batch, null for a single job. The payloads, keys and dedup ids of a batch are left
 -- to _check_batch and _register_dedup_ids, which check whole arrays.
--- Raises PB005, PB010, PB011, 2202E, 22004 or 22023.
+-- Raises PB003, PB005, PB010, PB011, 2202E, 22004 or 22023.
 create or replace function pgbaton._check_request(
     queue pgbaton.queue, request pgbaton.enqueue_request, ordinal integer
 )

@@ -25,7 +25,7 @@ begin
         v_schedule.last_error := null;
     exception
         -- The queue has changed since the schedule was created. That must not stop other schedules.
-        when sqlstate 'PB005' or sqlstate 'PB010' then
+        when sqlstate 'PB003' or sqlstate 'PB005' or sqlstate 'PB010' then
             v_schedule.last_error := sqlerrm;
     end;
     return v_schedule;

@@ -1,5 +1,5 @@
--- Validates and returns a schedule without storing it. Its first run is the first time later than after. Raises PB005,
--- PB010, PB011, 22004 or 22023.
+-- Validates and returns a schedule without storing it. Its first run is the first time later than after. Raises PB003,
+-- PB005, PB010, PB011, 22004 or 22023.
 create or replace function pgbaton._new_schedule(
     name text, queue pgbaton.queue, cron text, time_zone text, payload jsonb, priority integer, singleton_key text,
     job_type text, tags text[], missed_runs text, options pgbaton.job_options, after timestamptz,

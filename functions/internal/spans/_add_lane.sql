@@ -1,4 +1,4 @@
--- Creates a lane or a ring and returns its id. Raises 22004, 22023 or PB010.
+-- Creates a lane or a ring and returns its id. Raises 22004, 22023, PB003 or PB010.
 create or replace function pgbaton._add_lane(
     queue pgbaton.queue, priority integer, job_type text, tags text[], is_ring boolean default false
 )
@@ -18,7 +18,8 @@ begin
             message = 'priority or job_type is null',
             hint = 'Omit them for the defaults, 100 and ''''.';
     end if;
-    perform pgbaton._check_labels(job_type, tags);
+    -- Only a new lane needs this check: a queue that once took a tenant never refuses one.
+    perform pgbaton._check_labels(job_type, tags), pgbaton._refuse_ignored_tenant(queue, tags);
     -- The limit is out of reach if it would hold even had all ids since the last count gone to this queue.
     if v_last_id + v_margin - coalesce((
         select l.other_ids from pgbaton.lane as l

@@ -1,4 +1,4 @@
--- The id of the oldest lane with these labels, which is created if there is none. Raises 22004, 22023 or PB010.
+-- The id of the oldest lane with these labels, which is created if there is none. Raises what _add_lane raises.
 create or replace function pgbaton._lane_id(
     queue pgbaton.queue, priority integer, job_type text, tags text[]
 )

@@ -1,5 +1,5 @@
--- Validates the rows of a chunk before it is staged, and returns its waits. Raises PB002, PB005, PB011, 2202E, 22004,
--- 22023 or 22P02.
+-- Validates the rows of a chunk before it is staged, and returns its waits. Raises PB002, PB003, PB005, PB011, 2202E,
+-- 22004, 22023 or 22P02.
 create or replace function pgbaton._check_chunk(
     queue pgbaton.queue, chunk pgbaton.spark_chunk, afters text[], on_faileds text[]
 )
@@ -48,6 +48,9 @@ begin
     from (select distinct unnest(chunk.job_types) as job_type, unnest(chunk.tags) as tags) as d;
     if queue.has_tenants then
         perform pgbaton._check_tenant_tags(queue, d.tags::text[])
+        from (select distinct unnest(chunk.tags) as tags) as d;
+    elsif chunk.tags is not null then
+        perform pgbaton._refuse_ignored_tenant(queue, d.tags::text[])
         from (select distinct unnest(chunk.tags) as tags) as d;
     end if;
     perform pgbaton._check_dedup_id(d.dedup_id, 'skip', d.ordinal)

@@ -5,7 +5,7 @@ create or replace function pgbaton._check_batch(
     queue pgbaton.queue, payloads jsonb[], singleton_keys text[], row_nos bigint[] default null
 )
 returns void
-language plpgsql immutable parallel safe
+language plpgsql stable
 as $$
 declare
     v_bad record;

@@ -4,7 +4,7 @@ create or replace function pgbaton._check_keys(
     queue pgbaton.queue, singleton_keys text[], jobs integer, row_nos bigint[] default null
 )
 returns void
-language plpgsql immutable parallel safe
+language plpgsql stable
 as $$
 declare
     v_bad record;
@@ -22,6 +22,8 @@ begin
     limit 1;
     if found then
         perform pgbaton._check_key(queue, v_bad.key, coalesce(row_nos[v_bad.ordinal], v_bad.ordinal));
+    elsif queue.policy = 'standard' then
+        perform pgbaton._check_key(queue, (array_remove(singleton_keys, null))[1]);
     end if;
 end;
 $$;

@@ -10,7 +10,7 @@ begin
         raise exception using
             errcode = 'null_value_not_allowed',
             message = 'name is null',
-            hint = 'Pass longest_wait, max_lost_leases or key_warning.';
+            hint = 'Pass longest_wait or max_lost_leases.';
     elsif name = 'longest_wait' then
         v_problem := case
             when value is not null and (length(value) > 100 or pgbaton._positive_interval(value) is null)
@@ -23,12 +23,6 @@ begin
             when value !~ '^([3-9]|[1-9][0-9]{1,2}|1000)$'
                 then format('max_lost_leases is %L, which is not from 3 to 1000', pgbaton._truncate_text(value, 100))
         end;
-    elsif name = 'key_warning' then
-        v_problem := case
-            when queue is null then 'key_warning needs a queue'
-            when value not in ('on', 'off')
-                then format('key_warning is %L, which is neither on nor off', pgbaton._truncate_text(value, 100))
-        end;
     else
         v_problem := format('there is no setting %L', pgbaton._truncate_text(name, 100));
     end if;
@@ -36,8 +30,8 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = v_problem,
-            hint = 'Set longest_wait to an interval such as ''1 hour'', max_lost_leases of a queue to a number from 3 '
-                'to 1000, or key_warning of a queue to on or off.';
+            hint = 'Set longest_wait to an interval such as ''1 hour'', or max_lost_leases of a queue to a number '
+                'from 3 to 1000.';
     end if;
 end;
 $$;

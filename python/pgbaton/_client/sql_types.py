@@ -405,7 +405,6 @@ ARGUMENTS: dict[str, dict[str, str]] = {
     "get_tenant_mode": {"queue": "text"},
     "granted_queues": {"action": "text"},
     "health": {},
-    "ignores_keys": {"queue": "text"},
     "job_attempts": {"job_id": "bigint", "max_rows": "integer", "with_lost": "boolean"},
     "job_deadlines": {"job_ids": "bigint[]"},
     "job_dependencies": {"job_id": "bigint", "max_rows": "integer"},

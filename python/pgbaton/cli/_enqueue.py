@@ -27,7 +27,6 @@ from pgbaton.cli._payload import (
     parse_object,
     read_json,
 )
-from pgbaton.cli._tenant_notes import note_if_ignored
 
 
 def enqueue(
@@ -202,8 +201,6 @@ def enqueue(
         with client_of(dsn) as client:
             job_id = client.enqueue_job(queue, **job)
             print_answer({"job_id": job_id}, job_id, as_json)
-            if "tenant" in job:
-                note_if_ignored(client, queue)
         return
 
     def job_of(text: str) -> NewJob:

@@ -6,6 +6,7 @@ import re
 
 import psycopg
 
+from pgbaton._client.switches import SWITCHES
 from pgbaton._connection.policy import SLOW_SERVER
 from pgbaton._util.text import suggested
 from pgbaton.cli import _actions
@@ -76,7 +77,8 @@ def _advice(found: re.Match[str]) -> str:
 def _command(function: str, given: list[str]) -> str:
     command = COMMANDS[function]
     options = ["OPTIONS"] if function in NEED_OPTIONS else []
-    if function == "set_fifo_mode":
+    if function in SWITCHES:
+        command = SWITCHES[function][given[1:2] != ["false"]]
         given = given[:1]
     elif command.startswith("job") and len(given) == 2:  # the id implies the queue
         given = given[1:]

@@ -15,14 +15,12 @@ class FileNames:
     """Statistics about the keys or the tenants of a file, in constant memory."""
 
     def __init__(self, what: str, consequence: str) -> None:
-        self.has_any = False
         self._what = what
         self._consequence = consequence
         self._spaced = 0
         self._first = (0, "")
 
     def add(self, line: int, name: object) -> None:
-        self.has_any |= name is not None
         if isinstance(name, str) and name != name.strip():
             self._first = self._first if self._spaced else (line, name)
             self._spaced += 1

@@ -14,7 +14,7 @@ from typing import IO, Any, NamedTuple, cast
 import psycopg
 import typer
 
-from pgbaton._client import ignored_keys, ignored_tenants, tracing
+from pgbaton._client import tracing
 from pgbaton._client.payload_size import fitting
 from pgbaton._serde.arguments import NewJob, SingleJob, job_list, json_value
 from pgbaton._serde.json_text import write
@@ -172,12 +172,7 @@ def _enqueue_all(
         batch, previous = following, call
     if previous is not None:
         record(previous.outcomes())
-    notes = [*keys.notes(), *tenants.notes()]
-    if keys.has_any and ignored_keys.are_ignored(connection, queue):
-        notes.append(ignored_keys.warning(queue))
-    if tenants.has_any and ignored_tenants.are_ignored(connection, queue):
-        notes.append(ignored_tenants.warning(queue))
-    return notes
+    return [*keys.notes(), *tenants.notes()]
 
 
 def _add_names(batch: list[Entry], keys: FileNames, tenants: FileTenants) -> None:

@@ -10,7 +10,6 @@ import typer
 
 from pgbaton._client.sync.prior_state import (
     is_already,
-    is_key_warning_on,
     queue_limits,
     queue_settings,
 )
@@ -160,18 +159,14 @@ def update(
     max_lost_leases: LostLeases = None,
     fifo: Annotated[
         bool | None,
-        typer.Option("--fifo/--no-fifo", help="Turn order per key on or off, with jobs in it."),
+        typer.Option(
+            "--fifo/--no-fifo",
+            help="Turn order per key on or off, with jobs in it. Off, keys are only labels.",
+        ),
     ] = None,
     force: Annotated[
         bool, typer.Option("--force", help="With --no-fifo: even if jobs wait for their turn.")
     ] = False,
-    key_warning: Annotated[
-        bool | None,
-        typer.Option(
-            "--key-warning/--no-key-warning",
-            help="Whether to warn that a standard queue ignores keys; turn it off for labels.",
-        ),
-    ] = None,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
@@ -198,9 +193,6 @@ def update(
             max_lost_leases=max_lost_leases,
         )
         is_same = before is not None and before == queue_settings(client, queue)
-        if key_warning is not None:
-            is_same = is_same and is_key_warning_on(client, queue) == key_warning
-            client.set_setting("key_warning", None if key_warning else "off", queue)
     if is_same:
         print_unchanged({"queue": queue}, f"queue {queue} already has these settings", as_json)
     else:

@@ -12,6 +12,7 @@ from pgbaton import install as installer
 from pgbaton._packaging.spark_zip import write_zip
 from pgbaton._util.extras import extra
 from pgbaton.cli._errors import fail, say
+from pgbaton.cli._hints import in_commands
 from pgbaton.cli._io import Dsn, Yes, confirm
 
 
@@ -26,7 +27,7 @@ def note_outcome(outcome: installer.Outcome) -> None:
 
 
 def _say_notice(notice: psycopg.errors.Diagnostic) -> None:
-    say(f"{notice.message_primary}. {notice.message_hint or ''}")
+    say(f"{notice.message_primary}. {in_commands(notice.message_hint or '')}")
 
 
 def version() -> None:

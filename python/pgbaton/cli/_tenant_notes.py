@@ -1,18 +1,12 @@
-"""Warnings about tenants in queues that have not opted in, and about names that look alike."""
+"""Warnings about the names of tenants that look alike."""
 
 from __future__ import annotations
 
 import unicodedata
 from collections.abc import Iterator
-from contextlib import suppress
 
-import psycopg
-
-from pgbaton._client.ignored_tenants import warning
-from pgbaton.cli._errors import say
 from pgbaton.cli._key_notes import FileNames
 from pgbaton.cli._text import one_line
-from pgbaton.client import Client
 
 MAX_NAMES = 10_000
 """How many tenants of a file are remembered, to compare later ones with them."""
@@ -51,9 +45,3 @@ def _plain(name: str) -> str:
     """Without differences of case, Unicode form, invisible characters or a final period."""
     folded = unicodedata.normalize("NFKC", name).casefold()
     return "".join(c for c in folded if unicodedata.category(c) != "Cf").strip().rstrip(".")
-
-
-def note_if_ignored(client: Client, queue: str) -> None:
-    with suppress(psycopg.Error):  # the job is enqueued, so the command must not fail
-        if client.get_tenant_mode(queue).ignores_tenants:
-            say(f"note: {warning(queue)}", "yellow")

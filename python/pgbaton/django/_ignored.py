@@ -25,6 +25,7 @@ from pgbaton._serde.arguments import DEFAULT, boolean, checked_iterable, integer
 from pgbaton._util.text import sentence, shell_word
 from pgbaton.client import Client, Pool
 from pgbaton.django._connections import ThreadsConnection, may_call, migrate_command, problem_of
+from pgbaton.django._lazy_queues import MODES
 from pgbaton.django._queues import BACKEND, is_ours
 from pgbaton.models import OnExhausted, QueuePolicy
 
@@ -40,6 +41,7 @@ OPTIONS = (
     *DURATIONS,
     *("policy", "on_exhausted", "max_attempts", "retry_backoff", "backoff_schedule"),
     *("max_lanes", "description", "max_lost_leases"),
+    *MODES,
 )
 INSTEAD_OF_NONE = {
     "max_attempts": "1_000_000_000",
@@ -144,11 +146,23 @@ def _of_queues(
     stored = {queue.queue: SimpleNamespace(**asdict(queue)) for queue in client.list_queues()}
     for name, options in wanted.items():
         if name in stored:
+            _add_modes(client, stored[name], options)
             yield from _differences(using, pool, stored[name], options)
         elif name in creates:
             what = "is missing, and create_queues ignores its options in TASKS"
             hint = f"Run {migrate_command(using)} for the command that applies them."
             yield _differs(name, what, hint)
+
+
+def _add_modes(client: Client, stored: SimpleNamespace, options: Mapping[str, Any]) -> None:
+    """A mode is None while the queue refuses keys or tenants."""
+    if stored.policy is QueuePolicy.STANDARD:
+        stored.fifo_mode = False if stored.keys_are_labels else None
+    else:
+        stored.fifo_mode = stored.policy is QueuePolicy.FIFO
+    if "tenant_mode" in options:
+        has_tenants = client.get_tenant_mode(stored.queue).has_tenants
+        stored.tenant_mode = has_tenants or (False if stored.tenants_are_labels else None)
 
 
 def _differs(queue: str, what: str, hint: str) -> checks.CheckMessage:
@@ -179,6 +193,11 @@ def _differences(
             changes[option] = given if is_text else value
     if (policy := changes.pop("policy", None)) is not None:
         yield _of_policy(using, stored, policy)  # apart, so that a refusal stops nothing else
+    for mode in MODES:
+        if (enabled := changes.pop(mode, None)) is not None:
+            command = _command(using, f"set_{mode}", name, {"enabled": enabled})
+            hint = f"To apply the settings, run: {command}"
+            yield _differs(name, _contrast(stored, {mode: enabled}), hint)
     if changes:
         command = _command(using, "update_queue", name, changes)
         yield _differs(name, _contrast(stored, changes), f"To apply the settings, run: {command}")
@@ -209,7 +228,7 @@ def _as_stored(pool: Pool, option: str, given: Any) -> Any:
             return OnExhausted(given)
         case "backoff_schedule":
             return [_duration(pool, wait) for wait in checked_iterable(given)]
-        case "retry_backoff":
+        case "retry_backoff" | "fifo_mode" | "tenant_mode":
             return boolean(given) == "True"
         case "description":
             return text(given)

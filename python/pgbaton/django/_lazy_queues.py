@@ -16,6 +16,8 @@ from pgbaton.client import Client, Pool
 Queues = Mapping[str, Mapping[str, Any]]
 MIGRATING: dict[str, Queues] = {}
 """The queues of each database that is being migrated, with their settings."""
+MODES = ("fifo_mode", "tenant_mode")
+"""The options that are passed to `set_fifo_mode` and `set_tenant_mode`."""
 
 
 class MigrationClient(Client):
@@ -44,9 +46,13 @@ def create_missing(client: Client, queues: Queues) -> None:
 
 
 def create(client: Client, name: str, options: Mapping[str, Any]) -> None:
-    given = dict(options)
+    given = {option: value for option, value in options.items() if option not in MODES}
     if given.get("policy") == "fifo":
         del given["policy"]
         client.create_fifo_queue(name, **given)
     else:
         client.create_queue(name, **given)
+    if options.get("fifo_mode") is not None:
+        client.set_fifo_mode(name, options["fifo_mode"])
+    if options.get("tenant_mode") is not None:
+        client.set_tenant_mode(name, options["tenant_mode"])

@@ -11,7 +11,7 @@ from django.db.migrations.exceptions import IrreversibleError
 from django.db.migrations.operations.base import Operation
 
 from pgbaton import install
-from pgbaton._util.text import sentence
+from pgbaton._util.text import printable, sentence
 from pgbaton.django._connections import has_no_migrations, problem_of
 
 
@@ -52,7 +52,22 @@ def install_or_upgrade(connection: Any) -> None:
     if found is None:
         install.install(connection)
     elif not found.is_current or install.has_stray_grants(connection):
+        _upgrade(connection)
+
+
+def _upgrade(connection: Any) -> None:
+    """Prints the upgrade's warnings, which Django's connection would drop."""
+
+    def show(notice: psycopg.errors.Diagnostic) -> None:
+        if notice.severity_nonlocalized == "WARNING":
+            text = f"pgbaton: {notice.message_primary}. {notice.message_hint or ''}"
+            print(printable(text), file=sys.stderr)
+
+    connection.add_notice_handler(show)
+    try:
         install.upgrade(connection)
+    finally:
+        connection.remove_notice_handler(show)
 
 
 def install_for_tests(using: str) -> None:
@@ -91,7 +106,7 @@ def upgrade_installed(using: str, plan: Any, verbosity: int, stdout: TextIO) -> 
     if found is None or (found.is_current and not install.has_stray_grants(connection)):
         return
     try:
-        install.upgrade(connection)
+        _upgrade(connection)
     except (install.InstallError, psycopg.errors.InsufficientPrivilege) as error:
         reason = sentence(error) if isinstance(error, psycopg.Error) else error
         print(f"pgbaton was not upgraded: {reason}", file=sys.stderr)

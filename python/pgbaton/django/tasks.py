@@ -22,6 +22,7 @@ from django.db import DEFAULT_DB_ALIAS, DatabaseError
 from django.utils import timezone
 from django.utils.module_loading import import_string
 
+from pgbaton._client.switches import missing_switch
 from pgbaton._runtime.handlers.application import post
 from pgbaton._runtime.handlers.hooks import Failure
 from pgbaton._runtime.handlers.stacks import task_locator
@@ -30,7 +31,7 @@ from pgbaton._runtime.outcomes import Fail, Failed, Snooze, of_error
 from pgbaton._serde.arguments import DEADLINE, NewJob, checked_iterable, result_value
 from pgbaton._task_options import HANDLER_DEFAULTS
 from pgbaton._util.safe_log import SafeLog
-from pgbaton.django._connections import client, problem_of, savepoint
+from pgbaton.django._connections import client, migrate_command, problem_of, savepoint
 from pgbaton.django._framework import (
     BaseTaskBackend,
     Task,
@@ -56,7 +57,7 @@ from pgbaton.django._options import (
     job_of,
 )
 from pgbaton.django._results import ending_error, history_of, local, raised_error, stored_error
-from pgbaton.errors import UnknownJob
+from pgbaton.errors import InvalidState, UnknownJob
 from pgbaton.models import ClaimedJob, JobAttempt, JobInfo, JobState
 from pgbaton.schedules import Schedules
 from pgbaton.tasks import BadArguments, signature_of
@@ -302,7 +303,8 @@ class PgbatonBackend(BaseTaskBackend):
 
     In OPTIONS of the setting TASKS: `database`, the alias of the database with the jobs (default
     `default`), and `queues`, what `create_queue` is given for a queue when `migrate` creates it,
-    for example `{"orders": {"policy": "fifo", "max_attempts": 5}}`; `worker`, a function, or its
+    for example `{"orders": {"policy": "fifo", "max_attempts": 5}}`, and `fifo_mode` and
+    `tenant_mode`, as for `set_fifo_mode` and `set_tenant_mode`; `worker`, a function, or its
     dotted name, that is given the `Worker` of `pgbaton_worker` before it runs; `worker_options`,
     keyword arguments of that `Worker`, and `timeout`, `rules` and `expire_early` of its handlers;
     and `page`, the address of the dashboard (`pgbaton serve`), which the admin links to.
@@ -326,18 +328,31 @@ class PgbatonBackend(BaseTaskBackend):
 
         Raises:
             InvalidTask: the backend refuses the task.
+            InvalidState: the queue would ignore the task's key or tenant.
             UnknownQueue, KeyRequired, DuplicateJob, TooManyLanes, PayloadTooLarge: as enqueue_job.
             TypeError: an argument is not a JSON value.
         """
         self.validate_task(task)
         result = self._result(task, args=args, kwargs=kwargs, enqueued_at=timezone.now())
         job = job_of(task, result.args, result.kwargs)
-        id = client(self.database).enqueue_job(task.queue_name, **job)
+        try:
+            id = client(self.database).enqueue_job(task.queue_name, **job)
+        except InvalidState as error:
+            if function := missing_switch(error):
+                error.add_note(self._remedy(task.queue_name, function.removeprefix("set_")))
+            raise
         object.__setattr__(result, "id", str(id))
         if dedup_id := job.get("dedup_id"):
             _warn_of_collision(self.alias, id, str(dedup_id), task.module_path)
         task_enqueued.send(type(self), task_result=result)
         return result
+
+    def _remedy(self, queue: str, mode: str) -> str:
+        return (
+            f"In TASKS[{self.alias!r}]['OPTIONS']['queues'][{queue!r}], set {mode!r} to True, or to"
+            f" False for labels. Then {migrate_command(self.database)} prints the command that"
+            " applies it to this database."
+        )
 
     def get_result(self, result_id: str) -> TaskResult[..., Any]:
         """The status of a job, with the error and traceback of each of its attempts.

@@ -10,8 +10,10 @@ from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 
+from pgbaton._client.switches import SWITCHES, missing_switch
 from pgbaton._connection.loss import is_connection_lost
 from pgbaton._serde.json_text import members_of, read, write
+from pgbaton._util.text import suggested
 
 log = logging.getLogger("pgbaton.http")
 
@@ -63,7 +65,7 @@ def status_of(error: psycopg.Error) -> int:
     return 400 if code[:2] in ("22", "23") else 500
 
 
-async def database_error(_: Request, error: Exception) -> Response:
+async def database_error(request: Request, error: Exception) -> Response:
     """An error of the database, with its SQLSTATE and hint."""
     assert isinstance(error, psycopg.Error)
     status = status_of(error)
@@ -73,6 +75,10 @@ async def database_error(_: Request, error: Exception) -> Response:
         return refusal(status, "the database is unavailable")
     message = error.diag.message_primary or type(error).__name__
     hint = {"hint": error.diag.message_hint} if error.diag.message_hint else {}
+    if function := missing_switch(error):  # no route changes a queue, so name the commands
+        queue = queue_of(request)
+        on, off = (suggested(SWITCHES[function][enabled], queue) for enabled in (True, False))
+        hint = {"hint": f"To give it effect, run {on}. If it is only a label, run {off}."}
     return refusal(status, message, code=error.sqlstate, **hint)
 
 

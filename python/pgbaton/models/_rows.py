@@ -908,6 +908,10 @@ class QueueInfo:
     longest_wait: timedelta | None
     """None if that of the whole database applies."""
     max_lost_leases: int | None
+    keys_are_labels: bool
+    """it is a standard queue that accepts keys, which have no effect; see set_fifo_mode."""
+    tenants_are_labels: bool
+    """it has no tenants but accepts them, without effect; see set_tenant_mode."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -1127,7 +1131,8 @@ class TenantMode:
     rate_count: int | None
     rate_interval: timedelta | None
     ignores_tenants: bool
-    """a tag "tenant:NAME" deserves a warning, since set_tenant_mode was never called for the queue.
+    """set_tenant_mode was never called, so a tag "tenant:NAME" would have no effect, and is
+    refused.
     """
 
 

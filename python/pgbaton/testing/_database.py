@@ -31,6 +31,7 @@ KEPT = (
     "queue_grant",
     "queue_limit",
     "schedule",
+    "setting",
     "subscription",
     "tenant_limit",
 )

@@ -54,6 +54,8 @@ def site(server_dsn: str) -> Iterator[str]:
     from django.core.management import call_command
     from django.db import connections
 
+    from pgbaton import Client
+
     with psycopg.connect(server_dsn, autocommit=True) as admin:
         admin.execute(f"drop database if exists {SITE} with (force)")
         admin.execute(f"create database {SITE}")
@@ -72,6 +74,10 @@ def site(server_dsn: str) -> Iterator[str]:
     )
     django.setup()
     call_command("migrate", verbosity=0, run_syncdb=True)
+    with Client(dsn) as client:
+        for queue in ("default", "mail"):
+            client.set_fifo_mode(queue, False)
+            client.set_tenant_mode(queue, False)
     yield dsn
     connections.close_all()
     with psycopg.connect(server_dsn, autocommit=True) as admin:

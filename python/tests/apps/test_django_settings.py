@@ -119,7 +119,7 @@ def test_every_option_of_a_queue_is_compared(site):
     from pgbaton.django._ignored import OPTIONS
 
     taken = signature(Client.create_queue).parameters.keys() - {"self", "queue"}
-    assert taken == set(OPTIONS) == EVERY_OPTION.keys()
+    assert taken == set(OPTIONS) - {"fifo_mode", "tenant_mode"} == EVERY_OPTION.keys()
     assert taken <= {field.name for field in fields(QueueInfo)}
 
 
@@ -128,6 +128,7 @@ def test_the_commands_that_migrate_prints_apply_the_settings(dsn, tmp_path):
     run = project(tmp_path, dsn, TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": options}})
     with Client(dsn) as client:
         client.create_queue("default")
+        client.set_fifo_mode("default", False)
         client.enqueue_job("default", singleton_key="k")  # must not prevent the new policy
         before = client.list_queues()
         migrated = run("python manage.py migrate --settings live")
@@ -141,6 +142,19 @@ def test_the_commands_that_migrate_prints_apply_the_settings(dsn, tmp_path):
         client.create_queue("new", **EVERY_OPTION)
         changed, new = map(asdict, client.list_queues())
     assert all(changed[option] == new[option] for option in EVERY_OPTION)
+
+
+@pytest.mark.parametrize("enabled", [True, False])
+@pytest.mark.parametrize("mode", ["fifo_mode", "tenant_mode"])
+def test_a_mode_is_set_for_a_new_queue_and_compared_for_an_old_one(ours, mode, enabled):
+    names = ("default", "new")
+    default = backend({name: {mode: enabled} for name in names}, names=names)
+    said("migrate", "pgbaton", "--database=other", default=default)
+    text = checked(default=default)
+    assert "'new'" not in text
+    assert f'client("other").set_{mode}("default", enabled={enabled})' in text
+    getattr(ours, f"set_{mode}")("default", enabled)
+    assert checked(default=default) == ""
 
 
 def test_each_place_names_the_difference(ours, capsys, caplog):

@@ -11,7 +11,7 @@ from uuid import UUID
 import psycopg
 import pytest
 
-from pgbaton import BadArguments, Client, DuplicateJob, KeyRequired, UnknownQueue
+from pgbaton import BadArguments, Client, DuplicateJob, InvalidState, KeyRequired, UnknownQueue
 
 LATER = datetime(2031, 2, 3, 4, 5, 6, tzinfo=UTC)
 Shop = psycopg.Connection[Any]
@@ -81,6 +81,24 @@ def test_a_task_that_fails_until_its_deadline_finishes_when_it_expires(shop, exp
     result.refresh()
     assert finished == [("FAILED", TimeoutError)] * expire_early
     assert result.status == ("FAILED" if expire_early else "READY")
+
+
+@pytest.mark.parametrize(
+    ("option", "mode"), [("singleton_key", "fifo_mode"), ("tenant", "tenant_mode")]
+)
+def test_a_name_that_the_queue_would_ignore_is_refused(shop: Shop, option: str, mode: str) -> None:
+    from shop.tasks import add
+
+    client = Client(connection=shop)
+    client.drop_queue("default")
+    client.create_queue("default")
+    try:
+        with pytest.raises(InvalidState, match=f"set '{mode}' to True, or to False for labels"):
+            add.using(**{option: "a"}).enqueue(2)
+    finally:  # as the fixture `site` has it
+        client.set_fifo_mode("default", False)
+        client.set_tenant_mode("default", False)
+    assert job_count(shop) == 0
 
 
 def test_a_task_names_its_tenant(shop: Shop) -> None:

@@ -33,6 +33,8 @@ ENCODINGS = {"utf-8": "\r", "utf-8-sig": "\r\n", "utf-16": "\r\n", "utf-16-be": 
 
 @pytest.fixture
 def enqueue(run, client, tmp_path):
+    client.set_fifo_mode("mail", False)
+
     def enqueue(name, content, *options):
         (tmp_path / name).write_bytes(content.encode() if isinstance(content, str) else content)
         result = run("enqueue", "mail", "--file", tmp_path / name, *options)
@@ -280,6 +282,7 @@ def test_spaces_around_a_key_get_a_note(run, client, keys):
     ],
 )
 def test_a_duration_with_grouped_digits_warns_once(run, client, column, cell, warning):
+    client.set_fifo_mode("mail", False)
     content = f"job_type;{column}\na;60\nb;{cell}\nc;{cell}\n"
     result = run("enqueue", "mail", "--jobs", "--file", "-", "--format", "csv", input=content)
     assert (result.exit_code, len(result.stdout.split())) == (0, 3)

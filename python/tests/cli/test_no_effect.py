@@ -30,7 +30,7 @@ def scene(client):
         "queue create new",
         "queue update mail --max-attempts 3",
         "queue update mail --fifo",
-        "queue update mail --no-key-warning",
+        "queue update mail --no-fifo",
         "queue limit mail --rate 5 --per 1h",
         "queue limit orders",
         "queue pause mail",

@@ -87,6 +87,7 @@ def test_own_limits_say_which_limit_they_lift(run, client):
     ],
 )
 def test_a_field_names_the_tenant_and_a_filter_finds_it(run, client, format, text):
+    client.set_fifo_mode("mail", False)
     client.set_tenant_mode("mail")
     fields = ("--tenant-field", "shop", "--key-field", "order")
     ids = run.out("enqueue", "mail", "--file", "-", "--format", format, *fields, input=text).split()
@@ -143,20 +144,6 @@ def test_names_that_look_alike_are_noted_and_kept(run, client, other, is_noted):
     said = run(*enqueue, input=f"shop,n\nZoë,1\n{other},2\n").stderr
     assert bool(re.search(r"line 3: the tenant .* looks like 'Zo\\xeb'", said)) == is_noted
     assert {tenant.name for tenant in client.list_tenants("mail")} == {"Zoë", other}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("remedy", [0, 1], ids=["on", "silence"])
-def test_ignored_tenants_are_noted_until_a_named_command_is_run(run, client, remedy):
-    def named():
-        enqueue = ("enqueue", "mail", "--tenant", "a")
-        done = run(*enqueue), run(*enqueue, "--lines", "-", input="{}"), run("doctor", "--json")
-        return [commands_in(one.stderr) for one in done]
-
-    of_one, of_file, of_doctor = named()
-    assert of_one == of_file == of_doctor
-    run.out(*of_one[remedy])
-    assert named() == [[], [], []]
 
 
 @pytest.mark.parametrize("name", ["it's", "-x"])

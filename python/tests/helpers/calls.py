@@ -33,4 +33,5 @@ def state(db: Session, job: int) -> str:
 
 def limited(db: Session, limits: LiteralString, policy: str = "standard", queue: str = "q") -> None:
     db.rows("select pgbaton.create_queue(%s, %s::pgbaton.queue_policy)", queue, policy)
+    db.take_keys_as_labels()
     db.rows(f"select pgbaton.set_queue_limits(%s, {limits})", queue)

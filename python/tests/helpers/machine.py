@@ -651,6 +651,8 @@ class Machine(RuleBasedStateMachine):
                 " lease => make_interval(secs => %s))",
                 [name, policy, on_exhausted, max_attempts, RETRY_DELAY, LEASE],
             )
+            if policy == "standard":
+                self.conn.execute("select pgbaton.set_fifo_mode(%s, false)", [name])
         self.model = Model(max_attempts)
         self.tokens: list[int] = []
 

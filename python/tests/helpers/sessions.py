@@ -9,6 +9,10 @@ from typing import Any, LiteralString
 import psycopg
 from sampling import seeded
 
+KEYS_AS_LABELS = (
+    "select pgbaton.set_fifo_mode(queue, false) from pgbaton.list_queues()"
+    " where policy = 'standard'"
+)
 SECONDS = 30
 
 
@@ -125,6 +129,10 @@ class Session:
             where a.backend_type = 'autovacuum worker' and a.datname = current_database()
         """):
             pass
+
+    def take_keys_as_labels(self) -> None:
+        """Lets the standard queues accept keys, for a test that runs under several policies."""
+        self.rows(KEYS_AS_LABELS)
 
     def enqueue(self, queue: str, key: str | None = None, **options: Any) -> int:
         names = ["queue", "singleton_key", *options]

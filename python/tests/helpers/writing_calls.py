@@ -36,6 +36,9 @@ begin
         retry_backoff => false, retry_delay => '0', lease => '1 hour'
     );
     perform pgbaton.create_queue(queue || ' beside');
+    if policy = 'standard' then
+        perform pgbaton.set_fifo_mode(queue, false);
+    end if;
     if tenants <> '' then
         perform pgbaton.set_tenant_mode(queue);
     end if;

@@ -400,6 +400,7 @@ def make_queues(dsn: str, with_grants: bool = True) -> None:
             "'shared', key_limit => 2, key_rate_count => 5, key_rate_interval => '0.5 s')"
         )
         conn.execute("select pgbaton.set_queue_limits('lull', max_running => 3)")
+        conn.execute("select pgbaton.set_fifo_mode('temp', false)")
         conn.execute("""
             create function public.announced_lanes(queues text[], job_types text[])
             returns setof integer language sql security definer as $$

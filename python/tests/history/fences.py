@@ -122,6 +122,7 @@ def hold(db, clock, name):
         return db.enqueue_batch("q", 3, [prefix + key for key in shape.keys])
 
     db.rows("select pgbaton.create_queue('q', %s, max_attempts => 9)", shape.policy)
+    db.take_keys_as_labels()
     jobs = enqueue("our ")
     _, stale = claim(db, shape.key_batch_size)
     db.rows(CALLS["unstarted"], jobs=jobs, token=stale)

@@ -615,6 +615,7 @@ class Keeper:
 
     def make(self) -> None:
         self.about("create_queue", "%s, max_attempts => 2, retry_delay => '0', lease => '2 s'")
+        self.about("set_fifo_mode", "%s, false, false")  # or it would refuse keys
 
     def drop(self) -> None:
         self.about("drop_queue", self.dice.choice(["%s", "%s, true"]))

@@ -20,6 +20,7 @@ Connection = psycopg.Connection[Any]
 ADD = {
     "queues": [
         "select pgbaton.create_queue('q' || n, (enum_range(null::pgbaton.queue_policy))[1 + n % 6], max_attempts => 1) {each}",
+        "select pgbaton.set_fifo_mode('q' || n, false) {each} where n % 6 = 0",
         "select pgbaton.set_queue_limits('q' || n, max_running => 5) {each} where n % 5 = 0",
         "select pgbaton.enqueue_job('q' || n, singleton_key => 'k') {each}",
         "select pgbaton.subscribe('q' || n, 'topic.' || n) {each}",
@@ -172,6 +173,7 @@ MORE = {
 # nearly all queues, some wait for lists or other jobs, and some are silent.
 INCIDENT = [
     "select pgbaton.create_queue('late' || n, (array['standard', 'fifo'])[1 + n % 2]::pgbaton.queue_policy, max_attempts => 9, lease => '1 day', retry_backoff => false, retry_delay => (1 + n % 10) * interval '4 minutes') {each}",
+    "select pgbaton.set_fifo_mode('late' || n, false) {each} where n % 2 = 0",
     "select pgbaton.set_tenant_mode('late' || n), pgbaton.set_tenant_limits('late' || n, max_running => 3, rate_count => 9, rate_interval => '1 hour') {each} where n % 10 < 4",
     "select pgbaton.enqueue_batch('late' || n, array_fill('1'::jsonb, '{8}'), array(select t || k from generate_series(1, 8) as k), job_type => t, tags => case when n % 10 < 4 then array['tenant:' || t] else '{}' end) {each}, unnest('{a,b}'::text[]) as t",
     "select pgbaton.fail_job(id, 'no', lease_token) {each}, pgbaton.claim_job_batch('w', array['late' || n], '{a}', batch_size => 3)",

@@ -43,6 +43,7 @@ def test_claims_stay_cheap_under_an_old_snapshot(dsn: str, queue: str, batches: 
     with psycopg.connect(dsn, autocommit=True) as observer, psycopg.connect(dsn) as old:
         db = Session(dsn, observer)
         db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", queue)
+        db.take_keys_as_labels()
         # A clock without a table: its rows would pile up as well.
         db.rows("set clock.now = '2030-01-01 12:00+00'")
         db.rows(

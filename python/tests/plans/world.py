@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, LiteralString
 
 import psycopg
-from sessions import seed_random
+from sessions import KEYS_AS_LABELS, seed_random
 
 DAYS = ["2030-03-01 12:00+00", "2030-03-02 12:00+00", "2030-03-03 12:00+00"]
 AT_ONCE = 10_000
@@ -39,6 +39,7 @@ def start(conn: psycopg.Connection[Any]) -> None:
     conn.execute("select pgbaton.create_queue('limited', max_attempts => 1, policy => 'stately')")
     conn.execute("select pgbaton.create_queue('empty')")
     conn.execute("select pgbaton.create_queue('shared'), pgbaton.set_tenant_mode('shared')")
+    conn.execute(KEYS_AS_LABELS)
     conn.execute("select pgbaton.create_fifo_queue('f', max_attempts => 1)")
     conn.execute(
         "select pgbaton.create_fifo_queue('again', max_attempts => 9, retry_delay => '5 days',"

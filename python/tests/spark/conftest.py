@@ -96,8 +96,9 @@ def method(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> s
 
 @pytest.fixture
 def queues(conn: psycopg.Connection[Any]) -> None:
-    """A FIFO queue `orders` and a standard queue `mail`."""
+    """A FIFO queue `orders` and a standard queue `mail`, whose keys are labels."""
     conn.execute("select pgbaton.create_fifo_queue('orders'), pgbaton.create_queue('mail')")
+    conn.execute("select pgbaton.set_fifo_mode('mail', false)")
 
 
 @pytest.fixture

@@ -8,6 +8,7 @@ import pytest
 from pyspark.sql import functions as F
 
 from pgbaton import Client, Snooze
+from pgbaton.errors import InvalidState
 from pgbaton.spark import enqueue, foreach_batch, process
 
 EXAMPLE = Path(__file__).parents[3] / "examples" / "fair_tenants.py"
@@ -30,14 +31,15 @@ def test_a_column_names_the_tenant(spark, dsn, client, method):
     assert {(job.payload["shop"], job.tenant) for job in jobs} == {(1, "1"), (2, "2"), (None, None)}
 
 
-def test_only_the_argument_makes_a_tenant_and_warns(spark, dsn, client, caplog):
+def test_only_the_argument_makes_a_tenant(spark, dsn, client):
     rows = spark.sql("select 'a' as tenant")
     enqueue(rows, dsn, "mail")
-    assert "ignores tenants" not in caplog.text
     write = foreach_batch("mail", dsn, "stream", tenant=F.lit("b"), method="jdbc")
+    with pytest.raises(InvalidState, match="has a tenant"):
+        write(rows, 0)
+    client.set_tenant_mode("mail", False)
     for number in range(2):
         write(rows, number)
-    assert caplog.text.count("queue mail ignores tenants") == 1
     jobs = client.claim_job_batch("w")
     assert [job.tags for job in jobs] == [[], ["tenant:b"], ["tenant:b"]]
     assert all(job.payload == {"tenant": "a"} for job in jobs)

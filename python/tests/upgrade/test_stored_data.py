@@ -59,6 +59,8 @@ def write_run(conn, payloads):
 def fill(conn):
     for queue in POLICIES:
         call(conn, "create_queue(%s, %s, retry_delay => '1 h', lease => '1 h')", queue, queue)
+        if queue == "standard":
+            call(conn, "set_fifo_mode(%s, false)", queue)
         enqueue = "enqueue_job(%s, singleton_key => %s, dedup_id => %s, keys_if_undelivered => %s)"
         for state, step in STATES.items():
             call(conn, enqueue, queue, state, state, '[["lost"]]')

@@ -53,6 +53,7 @@ def early_renewals(monkeypatch):
 def make_queues(client: Client) -> None:
     now = timedelta(0)
     client.create_queue("mail", retry_delay=now, retry_backoff=False)
+    client.set_fifo_mode("mail", False)
     client.create_fifo_queue("orders", retry_delay=now, retry_backoff=False)
 
 

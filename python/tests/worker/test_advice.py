@@ -1,4 +1,4 @@
-"""A worker warns once of keys that order nothing, of too few slots, and of busy keys."""
+"""A worker warns once of too few slots and of busy keys."""
 
 import asyncio
 import time
@@ -7,30 +7,12 @@ from types import SimpleNamespace as Stub
 
 import pytest
 
-from pgbaton import Worker, task
+from pgbaton import Worker
 from pgbaton._runtime.claiming import advice
 
 
 def events(caplog, name):
     return [r.getMessage() for r in caplog.records if r.__dict__.get("pgbaton_event") == name]
-
-
-def test_keys_without_effect_get_a_warning(dsn, client, caplog):
-    client.create_queue("labels")
-    client.set_setting("key_warning", "off", "labels")
-    client.create_queue("short", "short")
-    client.create_queue("keyless")
-    worker = Worker(f"{dsn} options='-c role=pgbaton_worker'", capacity=2)
-    for queue in ("mail", "orders", "labels", "short", "keyless"):
-        key = None if queue == "keyless" else lambda n: n
-        notify = task(queue, "notify", key=key)(lambda n: None)
-        worker.add(notify)
-        for n in range(3):
-            notify.enqueue(client, n)
-    assert worker.run(burst=True).completed == 15
-    [said] = events(caplog, "ignored keys")
-    assert "queue mail ignores keys" in said
-    assert "`pgbaton queue update --fifo mail`" in said
 
 
 def warnings_after(

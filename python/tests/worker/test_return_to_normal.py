@@ -20,7 +20,6 @@ from pgbaton._connection.policy import AsyncWatchedConnection
 from pgbaton._runtime import timing
 from pgbaton._runtime.background import timer_connections
 from pgbaton._runtime.background.timer_connections import Detour
-from pgbaton._runtime.claiming import advice
 from pgbaton._runtime.execution.handover import Handover
 from pgbaton._runtime.handlers.threads import Threads
 
@@ -228,23 +227,3 @@ def test_warnings_of_a_blocked_loop_and_of_scarce_threads_recur(
 
     asyncio.run(story())
     assert len(said) == caplog.text.count("jobs are waiting for one of") == warnings
-
-
-@pytest.mark.parametrize("kind", [advice.KeyAdvice, advice.TenantAdvice])
-@pytest.mark.parametrize(
-    ("error", "questions"),
-    [(psycopg.errors.AdminShutdown(), 2), (psycopg.errors.InsufficientPrivilege(), 1)],
-)
-def test_advice_that_an_outage_cut_off_is_asked_for_again(kind, error, questions):
-    asked = []
-
-    async def fail(queue):
-        asked.append(queue)
-        raise error
-
-    database = Stub(client=Stub(ignores_keys=fail, get_tenant_mode=fail))
-    watch = kind(Stub(database=database, spawn=asyncio.run))
-    job = Stub(id=1, queue="mail", singleton_key="a", tags=["tenant:a"], tenant="a")
-    for _ in range(2):
-        watch.note_claim(Stub(jobs=[job], exclusive=set()))
-    assert len(asked) == questions

@@ -208,17 +208,15 @@ def test_run_jobs_heeds_pauses_and_rates_and_can_advance_past_them(own_dsn, scop
         assert testing.run_jobs(client, worker, advance=True).completed == [two]
 
 
-def test_a_queue_that_has_not_opted_in_gets_one_warning(dsn, client, caplog):
+def test_a_label_is_no_tenant_to_pause(dsn, client):
     worker = Worker(f"{dsn} options='-c role=pgbaton_worker'", capacity=1)
-    for queue in ("forgotten", "labels", "untagged"):
+    for queue in ("labels", "untagged"):
         client.create_queue(queue)
     client.set_tenant_mode("labels", False)
-    for queue in ("forgotten", "labels", "untagged", "mail"):
+    for queue in ("labels", "untagged", "mail"):
         worker.handler(queue)(process_handlers.pause_if_asked)
         client.enqueue_batch(queue, ["tenant", None], tenant=None if queue == "untagged" else "a")
-    assert worker.run(burst=True).completed == 3  # only mail has a tenant to pause
-    [said] = [message for message in caplog.messages if "ignores tenants" in message]
-    assert "`pgbaton queue tenants --on forgotten`" in said
+    assert worker.run(burst=True).completed == 2  # only mail has a tenant to pause
 
 
 @pytest.mark.parametrize("pause", ["key", "", True, HOUR])

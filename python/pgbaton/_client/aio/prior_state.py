@@ -47,14 +47,6 @@ async def queue_settings(client: AsyncClient, queue: str) -> QueueInfo | None:
     return None
 
 
-async def is_key_warning_on(client: AsyncClient, queue: str) -> bool | None:
-    """Only a standard queue shows this setting."""
-    with _if_readable():
-        info = await queue_settings(client, queue)
-        return await client.ignores_keys(queue) if info and info.policy == "standard" else None
-    return None
-
-
 async def queue_limits(client: AsyncClient, queue: str) -> dict[str, Any] | None:
     """The arguments of set_queue_limits that are in force."""
     with _if_readable():

@@ -133,11 +133,12 @@ class QueueCalls(Caller):
         Args:
             queue (str): its name, 1 to 63 bytes without control characters.
             policy (QueuePolicy | str): the rule for jobs with the same singleton_key. standard:
-                keys are ignored; fifo: they run one at a time, in enqueue order; singleton: at
-                most one runs; short: at most one has not been claimed yet; stately: at most one
-                runs, one has not been claimed yet and one waits for a retry; exclusive: at most
-                one waits or runs. Only in fifo do dead letters count. Except in fifo, all jobs
-                without a key are treated as sharing one key. Default standard.
+                keys are refused, unless set_fifo_mode has declared them labels; fifo: they run
+                one at a time, in enqueue order; singleton: at most one runs; short: at most one
+                has not been claimed yet; stately: at most one runs, one has not been claimed yet
+                and one waits for a retry; exclusive: at most one waits or runs. Only in fifo do
+                dead letters count. Except in fifo, all jobs without a key are treated as sharing
+                one key. Default standard.
             on_exhausted (OnExhausted | str): whether a permanently failed job of a FIFO queue
                 keeps its key until retry_job, skip_job or delete_job (block), or the next job
                 runs (continue). Default block.
@@ -252,7 +253,7 @@ class QueueCalls(Caller):
             list[QueueInfo]: with the fields queue, policy, on_exhausted, max_attempts,
                 retry_delay, retry_backoff, retry_delay_max, backoff_schedule, lease, retention,
                 dead_letter_retention, max_lanes, description, is_paused, created_at,
-                longest_wait, max_lost_leases.
+                longest_wait, max_lost_leases, keys_are_labels, tenants_are_labels.
         """
         return await self._rows(QueueInfo, "list_queues", {})
 
@@ -374,7 +375,8 @@ class QueueCalls(Caller):
         On: the jobs of each key are ordered by their enqueue, and the first holds the key.
         Running jobs finish concurrently, but are ordered if they run again; jobs without a key
         stay unordered. Off: all waiting jobs become claimable, which needs force if there are
-        any. Waits for open producers, and reads all live jobs.
+        any. Waits for open producers, and reads all live jobs. Off also declares that keys are
+        only labels, even if order was never on. Without that, a standard queue refuses keys.
 
         Raises UnknownQueue, InvalidState (the policy is neither standard nor fifo; off, with a
         rate per key), DuplicateJob (on, if a job would queue behind one that depends on it),
@@ -469,14 +471,11 @@ class QueueCalls(Caller):
 
         max_lost_leases: with queue, as for create_queue; no limit by default.
 
-        key_warning: with queue, off says that the keys of a standard queue are only labels, so
-        that ignores_keys is False and nothing warns about them; on by default.
-
         Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed or
         psycopg.errors.InvalidParameterValue.
 
         Args:
-            name (str): longest_wait, max_lost_leases or key_warning.
+            name (str): longest_wait or max_lost_leases.
             value (str): the new value; None restores the default.
             queue (str): the queue that it applies to; only longest_wait can also be set without
                 one.
@@ -537,8 +536,8 @@ class QueueCalls(Caller):
         Off: removes the limits and pauses of tenants. Either way, jobs that are already enqueued
         keep their place.
 
-        Turning it off also says that such tags are only labels, so that nothing warns about them
-        (get_tenant_mode).
+        Off also declares that such tags are only labels, even if it was never on. Until either
+        call, the queue refuses them.
 
         Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed,
         psycopg.errors.InvalidParameterValue (a schedule of the queue has several tenants) or
@@ -587,7 +586,8 @@ class QueueCalls(Caller):
             queue (str): its name, 1 to 63 bytes without control characters.
             policy (QueuePolicy | str): can change only while the queue has no live jobs;
                 set_fifo_mode turns ordering on or off for a queue that has jobs. Changing to a
-                policy in which jobs hold no keys clears all key pauses.
+                policy in which jobs hold no keys clears all key pauses. Changing to standard
+                makes keys labels.
             on_exhausted (OnExhausted | str): continue also unblocks the keys that failed jobs
                 already block; block applies to jobs that fail later.
             max_attempts (int): attempts per job, 1 to 1000000000.

@@ -373,8 +373,8 @@ class MonitorCalls(Caller):
 
         paused_until: the end of a pause that a handler has put on the whole queue.
 
-        ignores_tenants: a tag "tenant:NAME" deserves a warning, since set_tenant_mode was never
-        called for the queue.
+        ignores_tenants: set_tenant_mode was never called, so a tag "tenant:NAME" would have no
+        effect, and is refused.
 
         Raises UnknownQueue, NotPermitted (the caller may not enqueue into, work on or monitor
         the queue) or psycopg.errors.NullValueNotAllowed.
@@ -418,24 +418,6 @@ class MonitorCalls(Caller):
             list[HealthCheck]: with the fields check_name, status, detail.
         """
         return self._rows(HealthCheck, "health", {})
-
-    def ignores_keys(self, queue: str) -> bool:
-        """Whether a singleton_key in this queue deserves a warning: the policy is standard, so keys
-        order nothing, and the setting key_warning is not off.
-
-        Producers and workers may call it too.
-
-        Raises UnknownQueue, NotPermitted (the caller may not enqueue into, work on or monitor
-        the queue) or psycopg.errors.NullValueNotAllowed.
-
-        Args:
-            queue (str): the queue's name.
-
-        Returns:
-            bool: whether a singleton_key in this queue deserves a warning: the policy is
-                standard, so keys order nothing, and the setting key_warning is not off.
-        """
-        return self._value(bool, "ignores_keys", {"queue": text(queue)})
 
     def job_attempts(
         self, job_id: int, max_rows: int | None = None, with_lost: bool | None = None

@@ -277,9 +277,10 @@ class OperatorCalls(Caller):
         Sends the notice 01B08 if its cron expression is new and has both a day and a weekday, of
         which either is enough.
 
-        Raises UnknownQueue, KeyRequired, NotPermitted, TooManyLanes, PayloadTooLarge,
-        psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue (also for an
-        unknown time zone, or an expression that never matches).
+        Raises UnknownQueue, InvalidState, KeyRequired, NotPermitted, TooManyLanes,
+        PayloadTooLarge, psycopg.errors.NullValueNotAllowed or
+        psycopg.errors.InvalidParameterValue (also for an unknown time zone, or an expression
+        that never matches).
 
         Args:
             name (str): the schedule's name.
@@ -295,10 +296,11 @@ class OperatorCalls(Caller):
             priority (int): higher runs first (150 and 30 are usual for urgent and background
                 work); it orders keys, never jobs of one key. Default 100.
             singleton_key (Name): required in a FIFO queue, where the jobs of a key run in
-                enqueue order. Up to 1024 bytes.
+                enqueue order. Up to 1024 bytes. A standard queue refuses it, unless
+                set_fifo_mode has declared keys labels.
             job_type (str): a label that workers can filter by. Default ''.
             tags (Iterable[str]): labels that workers can filter by; their order does not matter.
-                Default {}.
+                "tenant:NAME" needs set_tenant_mode. Default {}.
             missed_runs (str): what to enqueue for times that passed while nothing ran the
                 schedule: coalesce (one job), skip (none that is over a minute late) or all (one
                 each). Default coalesce.

@@ -48,14 +48,6 @@ def queue_settings(client: Client, queue: str) -> QueueInfo | None:
     return None
 
 
-def is_key_warning_on(client: Client, queue: str) -> bool | None:
-    """Only a standard queue shows this setting."""
-    with _if_readable():
-        info = queue_settings(client, queue)
-        return client.ignores_keys(queue) if info and info.policy == "standard" else None
-    return None
-
-
 def queue_limits(client: Client, queue: str) -> dict[str, Any] | None:
     """The arguments of set_queue_limits that are in force."""
     with _if_readable():

@@ -82,8 +82,9 @@ class ProducerCalls(Caller):
         Sends the notice 01B08 if its cron expression is new and has both a day and a weekday, of
         which either is enough.
 
-        Raises UnknownQueue, KeyRequired, NotPermitted, TooManyLanes, PayloadTooLarge,
-        psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue.
+        Raises UnknownQueue, InvalidState, KeyRequired, NotPermitted, TooManyLanes,
+        PayloadTooLarge, psycopg.errors.NullValueNotAllowed or
+        psycopg.errors.InvalidParameterValue.
 
         Args:
             name (str): the schedule's name.
@@ -99,10 +100,11 @@ class ProducerCalls(Caller):
             priority (int): higher runs first (150 and 30 are usual for urgent and background
                 work); it orders keys, never jobs of one key. Default 100.
             singleton_key (Name): required in a FIFO queue, where the jobs of a key run in
-                enqueue order. Up to 1024 bytes.
+                enqueue order. Up to 1024 bytes. A standard queue refuses it, unless
+                set_fifo_mode has declared keys labels.
             job_type (str): a label that workers can filter by. Default ''.
             tags (Iterable[str]): labels that workers can filter by; their order does not matter.
-                Default {}.
+                "tenant:NAME" needs set_tenant_mode. Default {}.
             missed_runs (str): what to enqueue for times that passed while nothing ran the
                 schedule: coalesce (one job), skip (none that is over a minute late) or all (one
                 each). Default coalesce.
@@ -170,10 +172,10 @@ class ProducerCalls(Caller):
 
         All or nothing; the message says which payload or key was refused.
 
-        Raises UnknownQueue, KeyRequired, DuplicateJob (the policy allows no further job of a
-        key), NotPermitted, TooManyLanes, PayloadTooLarge, psycopg.errors.ArraySubscriptError
-        (arrays of different lengths), psycopg.errors.NullValueNotAllowed or
-        psycopg.errors.InvalidParameterValue.
+        Raises UnknownQueue, InvalidState, KeyRequired, DuplicateJob (the policy allows no
+        further job of a key), NotPermitted, TooManyLanes, PayloadTooLarge,
+        psycopg.errors.ArraySubscriptError (arrays of different lengths),
+        psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue.
 
         Args:
             queue (str): the queue's name.
@@ -184,7 +186,7 @@ class ProducerCalls(Caller):
                 work); it orders keys, never jobs of one key. Default 100.
             job_type (str): a label that workers can filter by. Default ''.
             tags (Iterable[str]): labels that workers can filter by; their order does not matter.
-                Default {}.
+                "tenant:NAME" needs set_tenant_mode. Default {}.
             run_at (datetime): the earliest time to run; None is at once. In a FIFO queue the job
                 blocks its key until then. It needs a time zone.
             headers (Mapping[str, str]): an object of strings, up to 4 kB, that is delivered with
@@ -255,11 +257,12 @@ class ProducerCalls(Caller):
         exclusive. For replace, a finished job is not a duplicate. The call returns the id of the
         new job; enqueue_jobs also reports the outcome.
 
-        Raises UnknownQueue, UnknownJob (unknown job in after), KeyRequired (key required),
-        DuplicateJob, NotPermitted, TooManyLanes (too many lanes), PayloadTooLarge (payload above
-        16 MB, nested deeper than 500 levels or with a number of more than 4,000 digits before
-        the point, or headers above 4 kB), psycopg.errors.ArraySubscriptError,
-        psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue.
+        Raises UnknownQueue, UnknownJob (unknown job in after), InvalidState (the queue would
+        ignore the key or tenant), KeyRequired (key required), DuplicateJob, NotPermitted,
+        TooManyLanes (too many lanes), PayloadTooLarge (payload above 16 MB, nested deeper than
+        500 levels or with a number of more than 4,000 digits before the point, or headers above
+        4 kB), psycopg.errors.ArraySubscriptError, psycopg.errors.NullValueNotAllowed or
+        psycopg.errors.InvalidParameterValue.
 
         Args:
             queue (str): the queue's name.
@@ -268,10 +271,11 @@ class ProducerCalls(Caller):
             priority (int): higher runs first (150 and 30 are usual for urgent and background
                 work); it orders keys, never jobs of one key. Default 100.
             singleton_key (Name): required in a FIFO queue, where the jobs of a key run in
-                enqueue order. Up to 1024 bytes.
+                enqueue order. Up to 1024 bytes. A standard queue refuses it, unless
+                set_fifo_mode has declared keys labels.
             job_type (str): a label that workers can filter by. Default ''.
             tags (Iterable[str]): labels that workers can filter by; their order does not matter.
-                Default {}.
+                "tenant:NAME" needs set_tenant_mode. Default {}.
             run_at (datetime): the earliest time to run; None is at once. In a FIFO queue the job
                 blocks its key until then. It needs a time zone.
             delay (Interval): the same as a duration from now; pass at most one of run_at and
@@ -437,20 +441,21 @@ class ProducerCalls(Caller):
         Queues that the caller may not enqueue into are skipped. A queue whose policy allows no
         further job of the key gets no job, and the id of its existing job is returned.
 
-        Raises NotPermitted, TooManyLanes, PayloadTooLarge, psycopg.errors.ArraySubscriptError,
-        psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue; then no queue
-        gets a job.
+        Raises InvalidState (a queue would ignore the key or tenant), NotPermitted, TooManyLanes,
+        PayloadTooLarge, psycopg.errors.ArraySubscriptError, psycopg.errors.NullValueNotAllowed
+        or psycopg.errors.InvalidParameterValue; then no queue gets a job.
 
         Args:
             topic (str): dot-separated words, such as order.paid; up to 255 bytes.
             payload (Json): any JSON value of up to 16 MB and 500 levels. None is the JSON null.
             singleton_key (Name): the name of the queue by default, so that a FIFO queue keeps
-                all its deliveries in order.
+                all its deliveries in order. A standard queue takes that default, but refuses a
+                key that you pass, unless its keys are labels.
             priority (int): higher runs first (150 and 30 are usual for urgent and background
                 work); it orders keys, never jobs of one key. Default 100.
             job_type (str): a label that workers can filter by. Default ''.
             tags (Iterable[str]): labels that workers can filter by; their order does not matter.
-                Default {}.
+                "tenant:NAME" needs set_tenant_mode. Default {}.
             run_at (datetime): the earliest time to run; None is at once. In a FIFO queue the job
                 blocks its key until then. It needs a time zone.
             delay (Interval): the same as a duration from now; pass at most one of run_at and

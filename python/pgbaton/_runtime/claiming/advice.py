@@ -1,21 +1,16 @@
 """Warnings about configurations that work, but probably not as intended.
 
-Those about a queue are logged once, and those about the load once in `WARNING_INTERVAL`.
+Each is logged once in `WARNING_INTERVAL`.
 """
 
 from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from dataclasses import dataclass
 from math import inf
 
-import psycopg
-
-from pgbaton._client import ignored_keys, ignored_tenants
-from pgbaton._connection.transient import is_transient
 from pgbaton._runtime import timing
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.shared.context import Context
@@ -33,60 +28,6 @@ MIN_CLAIMING = 0.25
 """The share of the time that the claims for busy keys must take."""
 MIN_WAIT = 1.0
 """Seconds that the jobs of a key must have waited for the key to count as behind."""
-
-
-@contextmanager
-def _asking(asked: set[str], queue: str) -> Iterator[None]:
-    """Advice must not stop a worker. After a transient error, a later claim asks again."""
-    try:
-        yield
-    except psycopg.Error as error:
-        if is_transient(error):
-            asked.discard(queue)
-
-
-class KeyAdvice:
-    """Checks, once per queue, whether a job's key is being ignored by its queue."""
-
-    def __init__(self, context: Context) -> None:
-        self._context = context
-        self._asked: set[str] = set()
-
-    def note_claim(self, exchange: Exchange) -> None:
-        if len(exchange.exclusive) == len(exchange.jobs):
-            return
-        for job in exchange.jobs:
-            if job.singleton_key is None or job.queue in self._asked:
-                continue
-            if job.id not in exchange.exclusive:
-                self._asked.add(job.queue)
-                self._context.spawn(self._ask(job.queue))
-
-    async def _ask(self, queue: str) -> None:
-        with _asking(self._asked, queue):
-            if await self._context.database.client.ignores_keys(queue):
-                message = f"found that {ignored_keys.warning(queue)}"
-                self._context.log.worker(logging.WARNING, "ignored keys", message)
-
-
-class TenantAdvice:
-    """Checks, once per queue, whether a job's tenant is being ignored by its queue."""
-
-    def __init__(self, context: Context) -> None:
-        self._context = context
-        self._asked: set[str] = set()
-
-    def note_claim(self, exchange: Exchange) -> None:
-        for job in exchange.jobs:
-            if job.tags and job.queue not in self._asked and job.tenant is not None:
-                self._asked.add(job.queue)
-                self._context.spawn(self._ask(job.queue))
-
-    async def _ask(self, queue: str) -> None:
-        with _asking(self._asked, queue):
-            if (await self._context.database.client.get_tenant_mode(queue)).ignores_tenants:
-                message = f"found that {ignored_tenants.warning(queue)}"
-                self._context.log.worker(logging.WARNING, "ignored tenants", message)
 
 
 @dataclass

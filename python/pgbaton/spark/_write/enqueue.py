@@ -243,7 +243,7 @@ def _enqueue(
     spark, queue, jobs = df.sparkSession, options["queue"], job_rows(df, wanted)
     shuffle = any(given is not None for given in (wanted.key, wanted.dedup, run_id))
     run_id = str(uuid.uuid4() if run_id is None else run_id)
-    writes = _prepare(dsn, options, jobs, run_id, wanted.tenant is not None)
+    writes = _prepare(dsn, options, jobs, run_id, wanted)
     origins = _origins(spark, writes, is_micro_batch)
     method = _choose_method(spark, writes, method)
 
@@ -292,12 +292,11 @@ def _commit_slices(commits: list[Commit], cuts: list[Counts]) -> list[Counts]:
 
 
 def _prepare(
-    dsn: str | Sequence[str], options: dict[str, str], jobs: JobRows, run_id: str, has_tenants: bool
+    dsn: str | Sequence[str], options: dict[str, str], jobs: JobRows, run_id: str, wanted: Wanted
 ) -> list[Write]:
+    named = wanted.key is not None, wanted.tenant is not None
     writes = [
-        Write.prepare(
-            Target.resolve(each), options, jobs.names, run_id, str(uuid.uuid4()), has_tenants
-        )
+        Write.prepare(Target.resolve(each), options, jobs.names, run_id, str(uuid.uuid4()), *named)
         for each in _databases.listed(dsn)
     ]
     if "singleton_key" not in jobs.names and any(write.requires_key for write in writes):

@@ -7,7 +7,6 @@ commit in slices, that transaction only cuts the rows, and slices.py continues.
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
@@ -15,7 +14,7 @@ from typing import Any
 
 import psycopg
 
-from pgbaton._client import ignored_keys, ignored_tenants
+from pgbaton.errors import TooManyLanes
 from pgbaton.spark import _options
 from pgbaton.spark._compat import WriterCommitMessage
 from pgbaton.spark._dsn import Target
@@ -38,6 +37,18 @@ NO_TIME_LIMITS = """
     ) as limits (name)
     where current_setting(name, true) <> '0'
 """
+
+
+def _try_row(
+    connection: psycopg.Connection[Any], queue: str, has_key: bool, has_tenant: bool
+) -> None:
+    """Raises before Spark computes any row if the queue refuses keys or tenants. Stores nothing."""
+    with suppress(TooManyLanes), connection.transaction(force_rollback=True):
+        connection.execute(
+            "select pgbaton.spark_stage(gen_random_uuid()::text, gen_random_uuid(), 0, 1, %s,"
+            " array['{}'::jsonb], array[%s::text], tags => array[%s::text])",
+            [queue, "key" if has_key else None, "{tenant:default}" if has_tenant else "{}"],
+        )
 
 
 @dataclass
@@ -73,16 +84,15 @@ class Write:
         columns: Sequence[str],
         run_id: str,
         write_id: str | None = None,
+        has_keys: bool = False,
         has_tenants: bool = False,
     ) -> Write:
         """Raises the errors that do not depend on any row."""
         queue = options["queue"]
         with target.connect() as connection:
             [(requires_key,)] = connection.execute("select pgbaton.requires_key(%s)", [queue])
-            if "singleton_key" in columns:
-                ignored_keys.warn_once(connection, queue, logging.getLogger("pgbaton.spark"))
-            if has_tenants:
-                ignored_tenants.warn_once(connection, queue, logging.getLogger("pgbaton.spark"))
+            if has_tenants or (has_keys and not requires_key):
+                _try_row(connection, queue, has_keys or requires_key, has_tenants)
             aside = _aside_place(options, connection)
             if LABELS.isdisjoint(columns):
                 # Creates the default lane up front, so that the tasks do not each create one.

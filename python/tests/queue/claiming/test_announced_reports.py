@@ -34,6 +34,7 @@ def running(request, db, clock, sound):
     """Two jobs that the settled worker w has claimed from lane 1."""
     db.rows("alter sequence pgbaton.lane_id_seq restart")
     db.rows("select pgbaton.create_queue('q', %s)", request.param)
+    db.take_keys_as_labels()
     for _ in range(2):
         report(db, {}, None)
     jobs = {}

@@ -9,6 +9,7 @@ pytestmark = pytest.mark.parametrize("policy", ["standard", "fifo"])
 def queues(db, policy):
     for name in ("first", "second"):
         db.one("select pgbaton.create_queue(%s, %s::pgbaton.queue_policy)", name, policy)
+    db.take_keys_as_labels()
 
 
 def one_job_per_type(db, queue, types):

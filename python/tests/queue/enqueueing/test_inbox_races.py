@@ -136,6 +136,7 @@ def test_a_standard_queue_and_another_queue_are_not_held_up(
 ) -> None:
     db.rows("select pgbaton.create_fifo_queue('other')")
     db.rows("select pgbaton.enqueue_batch('other', '{}')")
+    db.take_keys_as_labels()
     one, two = open_session(), open_session()
     for each, queue in ((one, "orders"), (two, "other")):
         each.rows("begin")

@@ -52,5 +52,6 @@ def replacement_that_inherits_its_due_time(client, run_at):
 def test_a_job_that_cannot_start_is_logged(db, caplog, call, policy, seconds_late, warnings):
     client = Client(connection=db.conn)
     client.create_queue("q", policy)
+    db.take_keys_as_labels()
     call(client, DEADLINE + timedelta(seconds=seconds_late))
     assert ["will expire without starting" in text for text in caplog.messages] == [True] * warnings

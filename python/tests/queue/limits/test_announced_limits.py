@@ -83,6 +83,7 @@ class Queue:
 def queue(request, db, open_session, clock, sound):
     policy = "fifo" if request.param in ("queue's rate", "tenant") else "standard"
     db.rows("select pgbaton.create_queue('q', %s, lease => '1 h')", policy)
+    db.take_keys_as_labels()
     if "tenant" in request.param:
         db.rows("select pgbaton.set_tenant_mode('q')")
     queue = Queue(db, request.param, open_session)

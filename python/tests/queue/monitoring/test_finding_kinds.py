@@ -168,7 +168,6 @@ NOTES = {
     "list": "add('q', 1), elapse('16 minutes'), worker_heartbeat('w', 1, '{}',"
     """ '[{"queue": "q", "job_type": "post", "min_jobs": 3, "max_wait": "3 hours"}]')""",
     "old dead letters": f"{DEAD}, elapse('1 hour')",
-    "ignored setting": "enqueue_job('q', singleton_key => 'k')",
 }
 
 SERVER = "_health_of_server"

@@ -60,6 +60,7 @@ def workers(request, db, open_session, clock, sound):
     """The queue q has the lane 1. The workers also serve a queue with a limit."""
     db.rows("alter sequence pgbaton.lane_id_seq restart")
     db.rows("select pgbaton.create_queue('q', %s)", request.param)
+    db.take_keys_as_labels()
     db.rows("select pgbaton.create_queue('limited'), pgbaton.set_queue_limits('limited', 5)")
     db.enqueue("q", "first")
     db.complete(db.claim("q"))

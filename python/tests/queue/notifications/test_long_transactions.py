@@ -21,6 +21,7 @@ def producer(request, db, open_session, clock):
     """A session beside the idle workers of the queues q and other."""
     policy = "standard" if request.param == "standard" else "fifo"
     db.rows("select pgbaton.create_queue('q', %s, lease => '1 hour')", policy)
+    db.take_keys_as_labels()
     db.rows("select pgbaton.create_queue('other', lease => '1 hour')")
     if request.param == "tenants":
         db.rows("select pgbaton.set_tenant_mode('q')")

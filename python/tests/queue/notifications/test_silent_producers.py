@@ -83,6 +83,7 @@ def test_the_wait_is_a_fifth_of_the_time_since_the_key_ran_dry(
 
 @pytest.mark.parametrize("call", PRODUCERS)
 def test_so_is_that_for_a_job_that_found_no_worker(workers, producer, call):
+    producer.rows("select pgbaton.set_tenant_mode('q', false)")
     producer.begin()
     producer.rows(f"select pgbaton.{PRODUCERS[call]}")
     assert workers.waits(0.019) == [FIRST] * 5

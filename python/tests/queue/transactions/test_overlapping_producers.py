@@ -285,6 +285,7 @@ def test_a_change_keeps_to_the_callers_lock_timeout(q, open_session, operator, c
 
 def test_a_change_of_policy_goes_before_later_producers(q, open_session):
     earlier, operator, later = open_session(), open_session(), open_session()
+    operator.take_keys_as_labels()
     earlier.begin()
     earlier.enqueue("q", "k")
     change = operator.start("select pgbaton.set_fifo_mode('q', true)").until_blocked(earlier)
