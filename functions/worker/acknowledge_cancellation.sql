@@ -1,7 +1,7 @@
 -- Acknowledges a cancellation: the job becomes stopped if it was executing, otherwise unknown_stopped, and the next job
 -- of its key runs.
 -- was_executing: true if the worker had the job, and false if it did not know it.
--- lease_token: from the claim; required in a FIFO queue.
+-- lease_token: from the claim; required if the job holds a key or its queue has a limit.
 -- Raises PB002 (no such job), PB003 (not being cancelled), PB004 (lease lost) or 22004.
 create or replace function pgbaton.acknowledge_cancellation(
     job_id bigint, was_executing boolean, lease_token bigint default null

@@ -1,8 +1,8 @@
 -- Completes a job and stores its result.
 -- result: the result to store; null for none.
--- lease_token: from the claim; required in a FIFO queue. Without it, the call may end another worker's attempt. After
--- the lease has expired, the token stays valid until the job is claimed again or has failed permanently, except under a
--- key_limit and for the reserved jobs of a key batch.
+-- lease_token: from the claim; required if the job holds a key or its queue has a limit. After the lease has expired,
+-- the token stays valid until the job is claimed again or has failed permanently, except under a key_limit and for the
+-- reserved jobs of a key batch.
 -- Raises PB002 (no such job), PB003 (not running, for example already completed), PB004 (lease lost), PB011 (result
 -- above 16 MB, nested deeper than 500 levels or with a number of more than 4,000 digits before the point) or 22004.
 create or replace function pgbaton.complete_job(

@@ -1,8 +1,8 @@
 -- Completes jobs, each with its result. Returns a verdict for each id in input order: ok, lease_lost, invalid_state
 -- (for example already completed) or not_found. A refused job does not affect the others.
--- lease_token: from the claim; required in a FIFO queue. Without it, the call may end another worker's attempt. After
--- the lease has expired, the token stays valid until the job is claimed again or has failed permanently, except under a
--- key_limit and for the reserved jobs of a key batch.
+-- lease_token: from the claim; required if the job holds a key or its queue has a limit. After the lease has expired,
+-- the token stays valid until the job is claimed again or has failed permanently, except under a key_limit and for the
+-- reserved jobs of a key batch.
 -- results: one for each job, null for none.
 -- Raises 22004 for a null in job_ids, 2202E for arrays of different lengths, or PB011 for a result that complete_job
 -- would refuse; then no job is completed, and the message identifies the result.

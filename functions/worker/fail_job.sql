@@ -1,9 +1,9 @@
 -- Fails the current attempt with a message and returns the new state: retry, or failed if no attempt is left or
 -- retryable is false.
 -- error_message: what went wrong; not empty. Above 1,048,576 characters it is truncated and marked as such.
--- lease_token: from the claim; required in a FIFO queue. Without it, the call may end another worker's attempt. After
--- the lease has expired, the token stays valid until the job is claimed again or has failed permanently, except under a
--- key_limit and for the reserved jobs of a key batch.
+-- lease_token: from the claim; required if the job holds a key or its queue has a limit. After the lease has expired,
+-- the token stays valid until the job is claimed again or has failed permanently, except under a key_limit and for the
+-- reserved jobs of a key batch.
 -- retryable: false makes the failure permanent.
 -- retry_in: the wait before the next attempt, overriding that of the job or the queue.
 -- error_stack: a stack trace of up to 65,536 characters, kept for job_attempts.

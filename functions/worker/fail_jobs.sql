@@ -2,9 +2,9 @@
 -- permanently if no attempt is left or retryable is false. Returns a verdict for each id in input order: ok,
 -- lease_lost, invalid_state or not_found.
 -- error_messages: one for each job; not empty.
--- lease_token: from the claim; required in a FIFO queue. Without it, the call may end another worker's attempt. After
--- the lease has expired, the token stays valid until the job is claimed again or has failed permanently, except under a
--- key_limit and for the reserved jobs of a key batch.
+-- lease_token: from the claim; required if the job holds a key or its queue has a limit. After the lease has expired,
+-- the token stays valid until the job is claimed again or has failed permanently, except under a key_limit and for the
+-- reserved jobs of a key batch.
 -- retryable: false makes the failures permanent.
 -- error_stacks: a stack trace for each job (null for none) of up to 65,536 characters, kept for job_attempts.
 -- Raises 22004 or 22023 for a null or empty message, or 2202E for arrays of different lengths.

@@ -1,9 +1,9 @@
 -- Finishes a running or recovered job as stopped: it does not run again. In a FIFO queue, the next job of its key then
 -- runs.
 -- error_message: the reason; may be empty.
--- lease_token: from the claim; required in a FIFO queue. Without it, the call may end another worker's attempt. After
--- the lease has expired, the token stays valid until the job is claimed again or has failed permanently, except under a
--- key_limit and for the reserved jobs of a key batch.
+-- lease_token: from the claim; required if the job holds a key or its queue has a limit. After the lease has expired,
+-- the token stays valid until the job is claimed again or has failed permanently, except under a key_limit and for the
+-- reserved jobs of a key batch.
 -- Raises PB002 (no such job), PB003 (not running), PB004 (lease lost) or 22004.
 create or replace function pgbaton.stop_job(
     job_id bigint, error_message text default '', lease_token bigint default null

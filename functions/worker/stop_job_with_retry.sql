@@ -1,7 +1,7 @@
 -- Finishes a job that failed while it was being cancelled: it becomes stopped, with its message, and one more retry is
 -- counted.
 -- error_message: what went wrong; not empty.
--- lease_token: from the claim; required in a FIFO queue.
+-- lease_token: from the claim; required if the job holds a key or its queue has a limit.
 -- Raises PB002 (no such job), PB003 (not being cancelled), PB004 (lease lost), 22004 or 22023.
 create or replace function pgbaton.stop_job_with_retry(
     job_id bigint, error_message text, lease_token bigint default null

@@ -18,6 +18,7 @@ from typing import Any
 
 from pgbaton._client.aio.caller import Caller
 from pgbaton._client.calls import json_object, unchanged
+from pgbaton._client.own_claims import job_id_and_token, job_ids_and_token
 from pgbaton._client.payload_size import all_fitting, fitting, fitting_jobs
 from pgbaton._client.protocol import (
     ExchangeRow, Subscription, exchange, outcome_list, subscription_list
@@ -49,6 +50,8 @@ def _method(function: Function) -> str:
     if function.name in rules.ENQUEUES:
         parameters += ["*", "tenant: Name | None = None"]
     returns, body = _call(function)
+    if jobs := _claimed_parameter(function):
+        body.insert(0, f"{jobs}, lease_token = {jobs}_and_token({jobs}, lease_token)")
     return (
         f"    async def {function.name}({', '.join(parameters)}) -> {returns}:\n"
         + _docstring(function, returns)
@@ -56,7 +59,16 @@ def _method(function: Function) -> str:
     )
 
 
+def _claimed_parameter(function: Function) -> str | None:
+    """The parameter that also takes claimed jobs, if the function's lease_token is optional."""
+    if not any(one.name == "lease_token" and one.default for one in function.parameters):
+        return None
+    return next(one.name for one in function.parameters if one.name in rules.CLAIMED)
+
+
 def _argument(function: Function, parameter: Field) -> rules.Argument:
+    if parameter.name == _claimed_parameter(function):
+        return rules.CLAIMED[parameter.name]
     found = (
         rules.ARGUMENTS.get((function.name, parameter.name))
         or (function.name in rules.ENQUEUES and rules.ENQUEUE_ARGUMENTS.get(parameter.name))

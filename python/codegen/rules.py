@@ -121,6 +121,18 @@ ARGUMENTS = {
     ),
 }
 
+CLAIMED = {
+    "job_id": Argument(
+        "int | ClaimedJob", "integer({})", "Or the claimed job, which supplies lease_token."
+    ),
+    "job_ids": Argument(
+        "Iterable[int | ClaimedJob]",
+        "integers({})",
+        "Or jobs of one claim, which supply lease_token.",
+    ),
+}
+"""In the functions whose lease_token is optional. _client/own_claims.py takes the jobs apart."""
+
 ENQUEUES = {"enqueue_batch", "enqueue_job", "publish"}
 """They also take a tenant, and add the trace context to the headers."""
 ENQUEUE_ARGUMENTS = {
@@ -159,6 +171,7 @@ MODEL_NAMES = {
     "complete_announced": "Completion",
     "find_blocked_keys": "FoundJobs",
     "find_jobs": "FoundJobs",
+    "first_deliveries": "FirstDelivery",
     "get_tenant_mode": "TenantMode",
     "isolated_jobs": "IsolatedJob",
     "job_deadlines": "JobDeadline",

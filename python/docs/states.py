@@ -61,7 +61,10 @@ WORDS_OF_ARGUMENTS = {
     "true, T": " (it ran)",
     "false, T": " (it did not run)",
 }
-FULL_NAMES = {"acknowledge": "acknowledge_cancellation"}
+FULL_NAMES = {
+    "acknowledge": "acknowledge_cancellation",
+    "mark_unknown": "mark_job_unknown_stopped",
+}
 
 # The picture: where each state stands, and the moves that are drawn.
 PLACES = {
@@ -161,8 +164,8 @@ key. [Key batches](batches.md#key-batches) add transitions for reserved jobs, an
 MOVES = """
 ## Transitions
 
-Worker calls take the lease token; in a standard queue, starred ones may omit it. "Maintenance"
-is the automatic recovery of an expired lease.
+Worker calls take the lease token; starred ones may omit it for a job that holds [no key and no
+limit](guarantees.md#ownership). "Maintenance" is the automatic recovery of an expired lease.
 
 """
 REFUSALS = """\

@@ -12,10 +12,8 @@ begin
         select h.lo from pgbaton.job_history as h
         where h.lo = any (job_ids) and h.state = 'unknown_stopped'
             and (v_allowed is null or h.queue_id = any (v_allowed))
-            and (h.lease_token = _complete_late.lease_token or (
-                _complete_late.lease_token is null
-                and not exists (select from pgbaton.queue as q where q.id = h.queue_id and q.policy = 'fifo')
-            ))
+            and (h.lease_token = _complete_late.lease_token
+                or (_complete_late.lease_token is null and not pgbaton._needs_lease_token(h.queue_id)))
         order by h.lo
         for no key update  -- the producers of children hold the row for key share
     ), completed as (

@@ -26,11 +26,12 @@ begin
         raise exception using
             errcode = 'PB004',
             message = case
-                when lease_token is null then format('job %s holds a key, but no lease_token was passed', job_id)
+                when lease_token is null
+                    then format('job %s holds a key or counts against a limit, but no lease_token was passed', job_id)
                 else format('lease %s no longer holds job %s', lease_token, job_id)
             end,
             hint = case
-                when lease_token is null then 'Pass the lease_token of the claim: FIFO queues require it.'
+                when lease_token is null then 'Pass the lease_token that the claim returned with the job.'
                 when v_span.lease_token is null then format(
                     'The job is %s: its last attempt has already ended, so there is nothing to report. '
                     'Call pgbaton.why_not_running(%s) for details.', pgbaton._state_of(job_id), job_id

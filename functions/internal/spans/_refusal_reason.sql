@@ -21,6 +21,8 @@ begin
                 then 'lease_lost'
             when lease_token is null and v_span.held_key is not null and v_span.policy is null
                 and v_span.state <> 'failed' then 'lease_lost'
+            when lease_token is null and v_span.state in ('active', 'cancelling', 'unknown_retry')
+                and pgbaton._needs_lease_token(v_span.queue_id) then 'lease_lost'
             else 'invalid_state'
         end;
     end if;

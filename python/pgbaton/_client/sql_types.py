@@ -218,12 +218,17 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "job_type": "text",
         "tags": "text[]",
     },
+    "first_deliveries": {"queue": "text", "job_ids": "bigint[]"},
     "has_rate_limit": {"queue": "text"},
     "isolate_jobs": {"job_ids": "bigint[]", "lease_token": "bigint"},
     "isolated_jobs": {"lease_token": "bigint"},
     "job_statuses": {"job_ids": "bigint[]"},
     "last_progress": {"job_id": "bigint", "lease_token": "bigint"},
-    "mark_job_unknown_stopped": {"job_id": "bigint", "error_message": "text"},
+    "mark_job_unknown_stopped": {
+        "job_id": "bigint",
+        "error_message": "text",
+        "lease_token": "bigint",
+    },
     "mark_worker_unresponsive": {"worker_id": "text"},
     "parent_outcomes": {"job_id": "bigint", "lease_token": "bigint"},
     "queue_progress": {

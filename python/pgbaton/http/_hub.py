@@ -18,6 +18,7 @@ from pgbaton._connection.listener import Listener
 from pgbaton._connection.loss import is_connection_lost
 from pgbaton._connection.policy import retry_delays
 from pgbaton._connection.waiting import wait_for_event
+from pgbaton.http._deliveries import Delivery, DeliveryId, deliveries_of
 from pgbaton.models import ClaimedJob, Exchange, JobReport, Sleep
 
 log = logging.getLogger("pgbaton.http")
@@ -37,9 +38,9 @@ class Stream:
 
     def __init__(self, capacity: int) -> None:
         self.capacity = capacity
-        self.held: dict[int, ClaimedJob] = {}
-        self.outbox: deque[ClaimedJob | int] = deque()
-        """Messages to send. A bare id announces that the message was cancelled."""
+        self.held: dict[int, Delivery] = {}
+        self.outbox: deque[Delivery | DeliveryId] = deque()
+        """Messages to send. An id alone announces that the message was cancelled."""
         self.has_ended = False
         self._changed = asyncio.Event()
 
@@ -47,11 +48,11 @@ class Stream:
     def free(self) -> int:
         return self.capacity - len(self.held)
 
-    def give(self, job: ClaimedJob) -> None:
-        self.held[job.id] = job
-        self.put(job)
+    def give(self, delivery: Delivery) -> None:
+        self.held[delivery.job.id] = delivery
+        self.put(delivery)
 
-    def put(self, item: ClaimedJob | int) -> None:
+    def put(self, item: Delivery | DeliveryId) -> None:
         self.outbox.append(item)
         self._changed.set()
 
@@ -59,7 +60,7 @@ class Stream:
         self.has_ended = True
         self._changed.set()
 
-    async def next(self, seconds: float) -> ClaimedJob | int | None:
+    async def next(self, seconds: float) -> Delivery | DeliveryId | None:
         """The next item to send; None on timeout or once the stream has ended."""
         if not self.outbox and not self.has_ended:
             self._changed.clear()
@@ -101,10 +102,10 @@ class Hub(ClaimLoop):
         if stream not in self.streams:
             return
         del self.streams[stream]
-        waiting = {job.id for job in stream.outbox if isinstance(job, ClaimedJob)}
-        for job in stream.held.values():
-            if job.id in waiting or self._may_release(job.id):
-                self._to_release.append(job)
+        waiting = {item.job.id for item in stream.outbox if isinstance(item, Delivery)}
+        for job_id, held in stream.held.items():
+            if job_id in waiting or self._may_release(job_id):
+                self._to_release.append(held.job)
         stream.held.clear()
         self._work.set()
 
@@ -115,10 +116,17 @@ class Hub(ClaimLoop):
         self._sent_before[job_id] += 1
         return self._sent_before[job_id] <= MAX_FREE_RELEASES
 
+    def find(self, wanted: DeliveryId) -> tuple[Stream, Delivery] | None:
+        """The stream that holds the delivery with exactly this id, if any."""
+        for stream in self.streams:
+            if (held := stream.held.get(wanted.job_id)) and held.id == wanted:
+                return stream, held
+        return None
+
     def ended(self, stream: Stream, job_id: int, lease_token: int) -> None:
         """Frees the capacity of a message that was acknowledged, rejected or lost."""
         held = stream.held.get(job_id)
-        if held is not None and held.lease_token != lease_token:
+        if held is not None and held.job.lease_token != lease_token:
             return  # it was rejected, and claimed again before the rejection returned
         self._forget(job_id)
         if held is not None:
@@ -132,9 +140,6 @@ class Hub(ClaimLoop):
     @property
     def is_idle(self) -> bool:
         return not self.streams and (self._task is None or self._task.done())
-
-    def is_cancelled(self, job_id: int) -> bool:
-        return job_id in self._cancelled
 
     async def finish(self) -> None:
         """Ends all streams and waits until their messages are released."""
@@ -194,14 +199,15 @@ class Hub(ClaimLoop):
 
     async def _deliver(self, jobs: list[ClaimedJob]) -> None:
         """Distributes the jobs round-robin among the streams with free capacity."""
+        deliveries = await deliveries_of(self._client, self.queue, jobs)
         turn = deque(stream for stream in self.streams if stream.free)
         served: dict[Stream, None] = {}
-        for job in jobs:
+        for delivery in deliveries:
             if not turn:  # streams have ended meanwhile
-                self._to_release.append(job)
+                self._to_release.append(delivery.job)
                 continue
             stream = turn.popleft()
-            stream.give(job)
+            stream.give(delivery)
             served[stream] = None
             if stream.free:
                 turn.append(stream)
@@ -220,7 +226,7 @@ class Hub(ClaimLoop):
         await self._send_heartbeat()
 
     def _held(self) -> Iterator[ClaimedJob]:
-        return (job for stream in self.streams for job in stream.held.values())
+        return (held.job for stream in self.streams for held in stream.held.values())
 
     def _on_verdict(self, job: ClaimedJob, verdict: str) -> None:
         # The message may have been acknowledged, or its stream closed, during the renewal.
@@ -236,7 +242,7 @@ class Hub(ClaimLoop):
     def _cancel(self, stream: Stream, job_id: int) -> None:
         if job_id not in self._cancelled:
             self._cancelled.add(job_id)
-            stream.put(job_id)
+            stream.put(stream.held[job_id].id)
 
     @property
     def _next_beat(self) -> float:

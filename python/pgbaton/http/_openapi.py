@@ -13,6 +13,9 @@ from pgbaton.http._types import Object, Parameter, Schema, array_of, nullable, o
 ANY = _requests.ANY.schema
 STRING = _requests.STRING.schema
 ID = _requests.ID.schema
+DELIVERY_ID = ID | {
+    "description": "Send it back unchanged. A repeated delivery adds a hyphen and a number."
+}
 COUNT: Schema = {"type": "integer", "minimum": 0}
 INSTANT: Schema = {"type": "integer", "description": "Milliseconds since 1970."}
 OK: Schema = {"const": True}
@@ -20,14 +23,13 @@ OK: Schema = {"const": True}
 
 def response_schemas() -> dict[str, Schema]:
     limits = _requests.LIMITS.schema["properties"]
-    message = object_of({"id": ID, "value": ANY, "attempts": COUNT}, {"leaseToken": ID})
     return {
         "Error": object_of(
             {"ok": {"const": False}, "error": STRING}, {"code": STRING, "hint": STRING}
         ),
         "Ok": object_of({"ok": OK}),
         "Enqueued": object_of({"ok": OK, "id": ID}, {"outcome": STRING}),
-        "Message": message,
+        "Message": object_of({"id": DELIVERY_ID, "value": ANY, "attempts": COUNT}),
         "Polled": object_of({"message": nullable(ref("Message"))}),
         "Stats": object_of(dict.fromkeys(("pending", "processing", "dlq", "total"), COUNT)),
         "Outcome": object_of(
@@ -66,7 +68,7 @@ MEANINGS = {
     "403": "The role of the token may not do this, or the request is cross-origin.",
     "404": "No such queue or message.",
     "405": "The method is not allowed for this path.",
-    "409": "The message's state does not allow this, or its lock was lost.",
+    "409": "The message's state does not allow this, or this delivery is over.",
     "413": f"The body is above the limit; default {MAX_BODY} bytes.",
     "415": "Content-Type is not application/json.",
     "421": "Without tokens: the Host header does not name this gateway.",
@@ -112,6 +114,7 @@ def responses(answer: Schema, *more: str) -> Schema:
         **{
             status: {"description": MEANINGS[status], "content": error}
             for status in (*ALWAYS, *more)
+            if not (is_stream and status == "503")
         },
     }
 
@@ -135,15 +138,9 @@ def paths() -> dict[str, Schema]:
             "post": operation("Add a message", ref("Enqueued"), "409", body=_requests.ENQUEUE)
         },
         "/queue/listen": {
-            "get": operation(
-                "Stream messages",
-                EVENTS,
-                parameters=[_requests.CAPACITY, _requests.WITH_TOKEN],
-            )
+            "get": operation("Stream messages", EVENTS, parameters=[_requests.CAPACITY])
         },
-        "/queue/poll": {
-            "get": operation("Take a message", ref("Polled"), parameters=[_requests.WITH_TOKEN])
-        },
+        "/queue/poll": {"get": operation("Take a message", ref("Polled"))},
         "/queue/ack": {
             "post": operation("Acknowledge a message", ref("Ok"), "409", body=_requests.ACK)
         },

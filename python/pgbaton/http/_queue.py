@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Callable
-from dataclasses import dataclass
+from collections.abc import AsyncGenerator, AsyncIterator
+from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
 from typing import Any
 
+import psycopg
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -15,13 +16,13 @@ from pgbaton._client.aio.client import AsyncClient
 from pgbaton._serde.json_text import write
 from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
 from pgbaton.http import _requests
+from pgbaton.http._deliveries import Delivery, DeliveryId, deliveries_of
 from pgbaton.http._events import Events
 from pgbaton.http._hub import worker_name
-from pgbaton.http._responses import answer, job_id, queue_of
+from pgbaton.http._responses import answer, job_id, queue_of, status_of
 from pgbaton.http._routes import Route
-from pgbaton.http._state import Claims, State, state_of
-from pgbaton.http._types import Object
-from pgbaton.models import ClaimedJob, DeadJob, JobOutcome, QueueLimits
+from pgbaton.http._state import State, state_of
+from pgbaton.models import DeadJob, JobOutcome, QueueLimits
 from pgbaton.results import header_of
 
 # Producing -------------------------------------------------------------------------------------
@@ -58,19 +59,17 @@ def enqueue_arguments(options: dict[str, Any]) -> dict[str, Any]:
 async def poll(request: Request) -> Response:
     """GET /queue/poll"""
     state = state_of(request)
-    with_token = _requests.WITH_TOKEN.read(request)
-    jobs = await state.client.claim_job_batch(
-        worker_name(state.caller.name), [queue_of(request)], batch_size=1
-    )
-    for job in jobs:
-        state.claims.note(job)
-    message = message_of(jobs[0], with_token) if jobs else None
-    return answer({"message": message})
+    queue = queue_of(request)
+    # One id for each queue: while an id holds a suspect job, its claims are restricted.
+    worker_id = worker_name(f"{queue}: {state.caller.name}")
+    jobs = await state.client.claim_job_batch(worker_id, [queue], batch_size=1)
+    deliveries = await deliveries_of(state.client, queue, jobs)
+    return answer({"message": message_of(deliveries[0]) if deliveries else None})
 
 
-def message_of(job: ClaimedJob, with_token: bool) -> dict[str, Any]:
-    message = {"id": str(job.id), "value": job.payload, "attempts": job.attempt}
-    return message | {"leaseToken": str(job.lease_token)} if with_token else message
+def message_of(delivery: Delivery) -> dict[str, Any]:
+    job = delivery.job
+    return {"id": str(delivery.id), "value": job.payload, "attempts": job.attempt}
 
 
 PING = b"event: ping\ndata:\n\n"
@@ -85,27 +84,30 @@ async def listen(request: Request) -> Response:
     """GET /queue/listen"""
     state = state_of(request)
     capacity = _requests.CAPACITY.read(request)
-    await state.hub(queue_of(request)).check()
-    events = events_of(state, queue_of(request), capacity, _requests.WITH_TOKEN.read(request))
-    return Events(events, state.gateway.stopping)
+    try:
+        await state.hub(queue_of(request)).check()
+    except psycopg.Error as error:
+        # An EventSource never reconnects after an error status, so the stream waits instead.
+        if status_of(error) != 503:
+            raise
+    return Events(events_of(state, queue_of(request), capacity), state.gateway.stopping)
 
 
-async def events_of(
-    state: State, queue: str, capacity: int, with_token: bool
-) -> AsyncGenerator[bytes, None]:
+async def events_of(state: State, queue: str, capacity: int) -> AsyncGenerator[bytes, None]:
+    if state.gateway.stopping.is_set():
+        return
     hub = state.hub(queue)
     stream = hub.open(capacity)
     try:
         while not stream.has_ended:
             item = await stream.next(state.settings.ping)
-            if isinstance(item, int):
+            if isinstance(item, DeliveryId):
                 yield event("cancel", {"id": str(item)})
             elif item is None:
                 if not stream.has_ended:
                     yield PING
-            elif stream.held.get(item.id) is item:  # neither lost nor claimed again
-                state.claims.note(item, hub, stream)
-                yield event("message", message_of(item, with_token))
+            elif stream.held.get(item.job.id) is item:  # neither lost nor claimed again
+                yield event("message", message_of(item))
     finally:
         hub.close(stream)
 
@@ -113,62 +115,60 @@ async def events_of(
 # Acknowledging ---------------------------------------------------------------------------------
 
 
-@dataclass
-class Finish:
-    """A message that its consumer is done with."""
-
-    client: AsyncClient
-    claims: Claims
-    id: int
-    token: int | None
-    error: str
-
-    async def ack(self) -> None:
-        await self.client.complete_job(self.id, lease_token=self.token)
-
-    async def nack(self) -> None:
-        if self.claims.is_cancelled(self.id):
-            await self.client.acknowledge_cancellation(self.id, True, self.token)
-            return
-        try:
-            await self.client.fail_job(self.id, self.error, self.token)
-        except InvalidState as error:  # finished, or cancelled without the gateway knowing yet
-            try:
-                await self.client.acknowledge_cancellation(self.id, True, self.token)
-            except InvalidState:
-                raise error from None
-
-
-async def finish(request: Request, kind: Object) -> Finish:
-    """Parses an ack or nack. The lease token defaults to that of the caller's last delivery."""
-    state = state_of(request)
-    body = await kind.read(request)
-    message_id = body["id"]
-    token = body.get("lease_token", state.claims.token_of(queue_of(request), message_id))
-    error = body.get("error_message") or "rejected by its consumer"
-    return Finish(state.client, state.claims, message_id, token, error)
-
-
 async def ack(request: Request) -> Response:
     """POST /queue/ack"""
-    wanted = await finish(request, _requests.ACK)
-    return await done(wanted, wanted.ack)
+    wanted = (await _requests.ACK.read(request))["id"]
+    async with finishing(request, wanted) as token:
+        await state_of(request).client.complete_job(wanted.job_id, lease_token=token)
+    return answer({"ok": True})
 
 
 async def nack(request: Request) -> Response:
     """POST /queue/nack"""
-    wanted = await finish(request, _requests.NACK)
-    return await done(wanted, wanted.nack)
-
-
-async def done(wanted: Finish, call: Callable[[], Any]) -> Response:
-    try:
-        await call()
-    except (InvalidState, LeaseLost, UnknownJob):
-        wanted.claims.forget(wanted.id, wanted.token)
-        raise
-    wanted.claims.forget(wanted.id, wanted.token)
+    body = await _requests.NACK.read(request)
+    wanted, message = body["id"], body.get("error_message") or "rejected by its consumer"
+    client = state_of(request).client
+    async with finishing(request, wanted) as token:
+        try:
+            await client.fail_job(wanted.job_id, message, token)
+        except InvalidState as error:  # finished, or being cancelled
+            try:
+                await client.acknowledge_cancellation(wanted.job_id, True, token)
+            except InvalidState:
+                raise error from None
     return answer({"ok": True})
+
+
+@asynccontextmanager
+async def finishing(request: Request, wanted: DeliveryId) -> AsyncIterator[int]:
+    """Yields the delivery's lease token. Once the delivery is over, its stream has room again."""
+    state, queue = state_of(request), queue_of(request)
+    hub = state.hub(queue)
+    if (found := hub.find(wanted)) is None:
+        yield await lease_token_of(state.client, queue, wanted)
+        return
+    stream, held = found
+    try:
+        yield held.job.lease_token
+    except (InvalidState, LeaseLost, UnknownJob):
+        hub.ended(stream, wanted.job_id, held.job.lease_token)
+        raise
+    hub.ended(stream, wanted.job_id, held.job.lease_token)
+
+
+async def lease_token_of(client: AsyncClient, queue: str, wanted: DeliveryId) -> int:
+    if wanted.lease_token is not None:
+        return wanted.lease_token
+    found = await client.first_deliveries(queue, [wanted.job_id])
+    if not found:
+        raise HTTPException(404, f"there is no message {wanted} in this queue")
+    if found[0].lease_token is None:
+        raise HTTPException(
+            409,
+            f"message {wanted} is not in its first delivery; send the id exactly as you received"
+            " it, and if you did, discard the result",
+        )
+    return found[0].lease_token
 
 
 # Looking and repairing -------------------------------------------------------------------------

@@ -8,13 +8,12 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from pgbaton.http._responses import job_id, text
+from pgbaton.http._responses import delivery_id, job_id, text
 from pgbaton.http._search import instant_of
 from pgbaton.http._types import (
     Object,
     Type,
     array,
-    boolean_parameter,
     header,
     integer,
     integer_parameter,
@@ -30,9 +29,11 @@ STRING = Type({"type": "string"}, text)
 STORABLE = STRING.checked_later(pattern="^[^\\u0000]*$")
 NAME = STRING.checked_later(pattern="^[^\\u0000]+$", maxLength=255)
 KEY = NAME.checked_later(maxLength=1024)
-ID = Type(
-    {"type": "string", "pattern": "^[0-9]{1,18}$", "example": "42"}, lambda _, value: job_id(value)
+DELIVERY_ID = Type(
+    {"type": "string", "pattern": "^[0-9]{1,18}(-[0-9]{1,18})?$", "example": "42"},
+    lambda _, value: delivery_id(value),
 )
+ID = DELIVERY_ID.converted(lambda delivery: delivery.job_id)
 MILLISECONDS = integer(0, 366 * DAY).converted(lambda count: timedelta(milliseconds=count))
 INSTANT = Type(
     {"type": "string", "format": "date-time"},
@@ -64,8 +65,8 @@ OPTIONS = Object(
     },
 )
 ENQUEUE = Object("Enqueue", {"value": ANY}, {"options": OPTIONS.nested()}, raw="value")
-ACK = Object("Ack", {"id": ID}, {"leaseToken": ID})
-NACK = Object("Nack", ACK.required, ACK.optional | {"errorMessage": STORABLE})
+ACK = Object("Ack", {"id": DELIVERY_ID})
+NACK = Object("Nack", ACK.required, {"errorMessage": STORABLE})
 
 
 def limit(maximum: int) -> Type[int | None]:
@@ -89,7 +90,6 @@ LIMITS = Object(
 OBJECTS = (ENQUEUE, OPTIONS, ACK, NACK, LIMITS)
 
 CAPACITY = integer_parameter("capacity", "Messages held at once", 10, 1, 100)
-WITH_TOKEN = boolean_parameter("leaseToken", "true: messages carry the token of their lock.")
 OUTCOME_IDS = list_parameter("id", "Message ids, one parameter each.", ID, max_distinct=100)
 OUTCOME_WAIT = integer_parameter("wait", "Seconds to wait until all have finished", 0, 0, 60)
 OUTCOME_TOKEN = header(

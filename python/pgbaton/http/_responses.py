@@ -14,6 +14,7 @@ from pgbaton._client.switches import SWITCHES, missing_switch
 from pgbaton._connection.loss import is_connection_lost
 from pgbaton._serde.json_text import members_of, read, write
 from pgbaton._util.text import suggested
+from pgbaton.http._deliveries import DeliveryId
 
 log = logging.getLogger("pgbaton.http")
 
@@ -150,13 +151,19 @@ def text(name: str, value: Any) -> str:
     return value
 
 
-def job_id(value: Any) -> int:
-    """Parses an id, which the gateway sends as a string of digits."""
+def delivery_id(value: Any) -> DeliveryId:
+    """Parses an id as the gateway sends it."""
     if not isinstance(value, str):
         raise HTTPException(400, "id is not a string")
-    if not (value.isascii() and value.isdigit() and len(value) < 20 and int(value) <= MAX_ID):
+    parts = value.split("-", 1)
+    if not all(n.isascii() and n.isdigit() and len(n) < 20 and int(n) <= MAX_ID for n in parts):
         raise HTTPException(404, f"there is no message {value[:40]!r}")
-    return int(value)
+    return DeliveryId(*map(int, parts))
+
+
+def job_id(value: Any) -> int:
+    """The job of an id, whichever delivery that names."""
+    return delivery_id(value).job_id
 
 
 def number(request: Request, name: str, default: int, least: int, most: int) -> int:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -14,69 +13,13 @@ from starlette.requests import Request
 
 from pgbaton._client.aio.client import AsyncClient
 from pgbaton._connection.listener import Listener
-from pgbaton.http._hub import Hub, Stream
+from pgbaton.http._hub import Hub
 from pgbaton.http._roles import Clients
 from pgbaton.http._settings import Caller, Settings
 from pgbaton.http._watch import BETWEEN, Watch
-from pgbaton.models import ClaimedJob, elapsed
 
 if TYPE_CHECKING:
     from pgbaton.metrics import JobTypeSeries, _AlarmCache
-
-
-@dataclass(frozen=True)
-class Claim:
-    """A message that was handed to a caller."""
-
-    queue: str
-    lease_token: int
-    until: float
-    """When the entry may be dropped, on the clock of time.monotonic."""
-    hub: Hub | None = None
-    stream: Stream | None = None
-
-
-class Claims:
-    """The lease tokens of the messages delivered to one caller, who may acknowledge by id alone."""
-
-    def __init__(self) -> None:
-        self._claims: dict[int, Claim] = {}
-
-    def note(self, job: ClaimedJob, hub: Hub | None = None, stream: Stream | None = None) -> None:
-        self._drop_expired()
-        lease = elapsed(job.claimed_at, job.lease_until).total_seconds()
-        self._claims.pop(job.id, None)  # keeps the newest last
-        self._claims[job.id] = Claim(
-            job.queue, job.lease_token, time.monotonic() + lease, hub, stream
-        )
-
-    def _drop_expired(self) -> None:
-        now = time.monotonic()
-        while self._claims:
-            job_id, claim = next(iter(self._claims.items()))
-            if claim.stream is not None and job_id in claim.stream.held:
-                self._claims[job_id] = self._claims.pop(job_id)
-                return
-            if claim.until > now:
-                return
-            del self._claims[job_id]
-
-    def token_of(self, queue: str, job_id: int) -> int | None:
-        claim = self._claims.get(job_id)
-        return claim.lease_token if claim is not None and claim.queue == queue else None
-
-    def is_cancelled(self, job_id: int) -> bool:
-        claim = self._claims.get(job_id)
-        return claim is not None and claim.hub is not None and claim.hub.is_cancelled(job_id)
-
-    def forget(self, job_id: int, lease_token: int | None) -> None:
-        """Drops a finished or lost claim, which frees capacity in its stream."""
-        claim = self._claims.get(job_id)
-        if claim is None or claim.lease_token != lease_token:
-            return
-        del self._claims[job_id]
-        if claim.hub is not None and claim.stream is not None:
-            claim.hub.ended(claim.stream, job_id, claim.lease_token)
 
 
 @dataclass
@@ -87,7 +30,6 @@ class Gateway:
     clients: Clients = field(init=False)
     listener: Listener = field(init=False)
     hubs: dict[tuple[str, str], Hub] = field(default_factory=dict)
-    claims: dict[str, Claims] = field(default_factory=dict)
     watches: dict[str, Watch] = field(default_factory=dict)
     alarms: dict[str, _AlarmCache] = field(default_factory=dict)
     job_types: dict[str, JobTypeSeries] = field(default_factory=dict)
@@ -175,10 +117,6 @@ class State:
     async def clock(self) -> datetime:
         """The database's current time."""
         return await self.gateway.clients.clock_of(self.caller)
-
-    @property
-    def claims(self) -> Claims:
-        return self.gateway.claims.setdefault(self.caller.name, Claims())
 
     def hub(self, queue: str) -> Hub:
         return self.gateway.hub(self.caller, queue)

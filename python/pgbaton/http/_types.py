@@ -136,18 +136,6 @@ def integer_parameter(
     )
 
 
-def boolean_parameter(name: str, description: str) -> Parameter[bool]:
-    words = ["true", "false"]
-
-    def read(request: Request) -> bool:
-        word = request.query_params.get(name, "false")
-        if word not in words:
-            raise HTTPException(400, f"{name} is neither true nor false")
-        return word == "true"
-
-    return Parameter(name, {"enum": words}, description, read)
-
-
 def list_parameter(
     name: str, description: str, item: Type[T], max_distinct: int | None = None
 ) -> Parameter[list[T]]:

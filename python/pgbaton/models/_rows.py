@@ -356,6 +356,16 @@ class Finding:
 
 
 @dataclass(frozen=True, slots=True)
+class FirstDelivery:
+    """A row of `first_deliveries`."""
+
+    __module__ = "pgbaton.models"
+
+    job_id: int
+    lease_token: int | None
+
+
+@dataclass(frozen=True, slots=True)
 class FoundJobs:
     """The result of `find_blocked_keys` and `find_jobs`."""
 

@@ -455,6 +455,7 @@ ENDS_NO_RUNNING_JOB = {
     "list_queues",
     "list_schedules",
     "schedule_outcomes",
+    "first_deliveries",
     "last_progress",
     "parent_outcomes",
     "pause_key",

@@ -108,6 +108,8 @@ OTHER_NAMES = {
     "OnExhausted | str": "str",
     "QueuePolicy | str": "str",
     "int | Default": "int",
+    "int | ClaimedJob": "int",
+    "Iterable[int | ClaimedJob]": "Iterable[int]",
     "Json | Default": "Json",
     "Iterable[str | None]": "Iterable[str]",
 }

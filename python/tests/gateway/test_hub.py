@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any, cast
@@ -12,9 +13,10 @@ import pytest
 
 from pgbaton._client.aio.client import AsyncClient
 from pgbaton._connection.listener import Listener
+from pgbaton.http._deliveries import Delivery, DeliveryId
 from pgbaton.http._hub import Hub, Stream
 from pgbaton.http._queue import PING, events_of
-from pgbaton.http._state import Claims, State
+from pgbaton.http._state import State
 from pgbaton.models import ClaimedJob, Exchange, ReportedJob, Sleep, Verdict
 
 
@@ -40,6 +42,9 @@ class Queue:
         jobs = [self.jobs.pop()] if self.jobs else []
         wait = timedelta(seconds=0 if self.jobs else 30)
         return Exchange([], jobs, [[job] for job in jobs], frozenset(), wait, {})
+
+    async def first_deliveries(self, *_: Any) -> list[Any]:
+        raise psycopg.OperationalError("the server was away")
 
     async def wait_for_jobs(self, *_: Any, **__: Any) -> Sleep:
         return Sleep("channel", timedelta(seconds=30))
@@ -82,9 +87,13 @@ def claimed(job_id: int, token: int | None = None) -> ClaimedJob:
     return ClaimedJob(**given | {"id": job_id, "lease_token": token or job_id} | lease)
 
 
+def repeated(job_id: int, token: int) -> Delivery:
+    return Delivery(DeliveryId(job_id, token), claimed(job_id, token))
+
+
 async def got(stream: Stream) -> int | None:
     item = await stream.next(5)
-    return item.id if isinstance(item, ClaimedJob) else item
+    return item.job.id if isinstance(item, Delivery) else item and item.job_id
 
 
 def test_a_stream_that_opens_while_the_last_one_leaves_is_served() -> None:
@@ -124,26 +133,41 @@ def test_a_bug_ends_the_streams_instead_of_leaving_them_without_messages() -> No
     asyncio.run(run())
 
 
+def test_a_claim_that_cannot_be_recognised_as_the_first_is_sent_with_its_token() -> None:
+    async def run() -> None:
+        queue, listener = Queue(), SlowListener()
+        listener.may_leave.set()
+        hub = hub_of(queue, listener)
+        queue.jobs.append(replace(claimed(7, token=3), attempt=1))
+        delivery = await hub.open(1).next(5)
+        assert isinstance(delivery, Delivery)
+        assert str(delivery.id) == "7-3"
+        await hub.finish()
+
+    asyncio.run(run())
+
+
 def test_a_message_reclaimed_before_its_rejection_returns_is_kept() -> None:
     """Rejected with a retry at once: the claim is faster than the answer to the rejection."""
 
     async def run() -> None:
         queue, listener = Queue(), SlowListener()
         listener.may_leave.set()
-        hub, claims = hub_of(queue, listener), Claims()
+        hub = hub_of(queue, listener)
         stream = hub.open(2)
         queue.jobs.append(claimed(7, token=1))
         hub._work.set()
         first = await stream.next(5)
-        assert isinstance(first, ClaimedJob)
-        claims.note(first, hub, stream)
+        assert isinstance(first, Delivery)
         queue.jobs.append(claimed(7, token=2))
         hub._work.set()
         second = await stream.next(5)
-        claims.forget(7, 1)
+        hub.ended(stream, 7, 1)
         assert stream.held == {7: second}
-        claims.note(stream.held[7], hub, stream)
-        claims.forget(7, 2)
+        assert hub.find(first.id) is None
+        assert hub.find(DeliveryId(7)) is None
+        assert hub.find(DeliveryId(7, 2)) == (stream, second)
+        hub.ended(stream, 7, 2)
         assert stream.held == {}
         await hub.finish()
 
@@ -158,14 +182,15 @@ def test_a_claim_that_was_lost_before_it_was_sent_is_not_sent() -> None:
         listener.may_leave.set()
         hub = hub_of(queue, listener)
         settings = SimpleNamespace(ping=0.1)
-        state = SimpleNamespace(hub=lambda _: hub, settings=settings, claims=Claims())
-        events = events_of(cast(State, state), "q", 1, with_token=True)
+        gateway = SimpleNamespace(stopping=asyncio.Event())
+        state = SimpleNamespace(hub=lambda _: hub, settings=settings, gateway=gateway)
+        events = events_of(cast(State, state), "q", 1)
         assert await anext(events) == PING
         [stream] = hub.streams
-        stream.give(claimed(7, token=1))
+        stream.give(repeated(7, token=1))
         hub.ended(stream, 7, 1)
-        stream.give(claimed(7, token=2))
-        assert b'"leaseToken":"2"' in await anext(events)
+        stream.give(repeated(7, token=2))
+        assert b'"id":"7-2"' in await anext(events)
         assert await anext(events) == PING
         await hub.finish()
 

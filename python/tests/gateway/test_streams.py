@@ -11,7 +11,8 @@ from typing import Any
 import psycopg
 import pytest
 from internals import expire_lease, make_schedules_due
-from serving import Served, database, messages, serving, until
+from psycopg.conninfo import conninfo_to_dict
+from serving import QUICK, Served, database, messages, serving, until
 
 from pgbaton import Client, JobState
 
@@ -127,7 +128,7 @@ def test_unacknowledged_messages_are_released_when_the_stream_ends(
     until(lambda: client.live_stats(queue)[0].processing == 0)
     with gateway.listen(f"{path}/listen?capacity=3", headers={"Last-Event-ID": got[2]["id"]}) as s:
         again = [next(messages(s)) for _ in range(3)]
-    assert [message["id"] for message in again] == [str(job_id) for job_id in ids[1:]]
+    assert [message["id"].partition("-")[0] for message in again] == list(map(str, ids[1:]))
     assert [message["attempts"] for message in again] == [1, 1, 1]
 
 
@@ -241,22 +242,6 @@ def test_a_fifo_queue_keeps_the_order_of_a_key(gateway: Served, client: Client) 
     assert gateway.status("POST", f"{path}/enqueue", json={"value": 1}) == 400
 
 
-def test_a_stale_token_acknowledges_nothing(
-    gateway: Served, client: Client, queue: str, path: str, gateway_dsn: str
-) -> None:
-    client.enqueue_job(queue)
-    old = gateway.get(f"{path}/poll?leaseToken=true")["message"]
-    with psycopg.connect(gateway_dsn, autocommit=True) as conn:
-        expire_lease(conn, old["id"])
-    new = gateway.get(f"{path}/poll?leaseToken=true")["message"]
-    assert new["id"] == old["id"]
-    body = {"id": old["id"], "leaseToken": old["leaseToken"]}
-    for call in ("ack", "nack"):
-        assert gateway.status("POST", f"{path}/{call}", json=body) == 409
-    assert gateway.post(f"{path}/ack", {"id": new["id"], "leaseToken": new["leaseToken"]})
-    assert gateway.status("POST", f"{path}/ack", json={"id": new["id"]}) == 409
-
-
 @pytest.mark.slow
 def test_a_queue_that_is_dropped_ends_its_streams(gateway: Served, client: Client) -> None:
     name = f"gone{uuid.uuid4().hex[:8]}"
@@ -304,6 +289,36 @@ def test_streams_outlive_a_lost_database_connection(
                 )
             job_id = client.enqueue_job("q")
             assert next(messages(stream))["id"] == str(job_id)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "outage", ["with allow_connections false", "set default_transaction_read_only = on"]
+)
+def test_a_stream_that_opens_during_an_outage_waits(
+    make_database: Callable[[str], str], template: str, server_dsn: str, outage: str
+) -> None:
+    """An EventSource would never reconnect after a 503."""
+    dsn = make_database(template)
+    name = conninfo_to_dict(dsn)["dbname"]
+    with Client(dsn) as client:
+        client.create_queue("q")
+        job_id = client.enqueue_job("q")
+    with serving(dsn, *QUICK) as other, psycopg.connect(server_dsn, autocommit=True) as admin:
+
+        def alter(change: str) -> None:
+            admin.execute(f"alter database {name} {change}".encode())
+            admin.execute(
+                "select pg_terminate_backend(pid, 60000) from pg_stat_activity where datname = %s",
+                [name],
+            )
+
+        alter(outage)
+        with other.listen("/q/api/queue/listen", timeout=60) as stream:
+            assert next(stream).name == "ping"
+            alter("reset all")
+            admin.execute(f"alter database {name} with allow_connections true".encode())
+            assert next(messages(stream))["id"].partition("-")[0] == str(job_id)
 
 
 @pytest.mark.slow

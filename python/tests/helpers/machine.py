@@ -520,8 +520,11 @@ class Model:
 
     def may_complete_late(self, job: Job, token: int | None) -> bool:
         return job.state == "unknown_stopped" and (
-            job.queue not in FIFO if token is None else job.token == token
+            not self.needs_token(job) if token is None else job.token == token
         )
+
+    def needs_token(self, job: Job) -> bool:
+        return job.queue not in ("standard", "short") or job.queue in self.max_running
 
     def verdict(self, job_id: int, token: int | None, states: tuple[str, ...]) -> str:
         job = self.jobs.get(job_id)
@@ -529,13 +532,15 @@ class Model:
             return "not_found"
         if job.state in FINAL:
             return "invalid_state"
-        needs_token = job.holds and job.queue in FIFO
+        needs_token = self.needs_token(job)
         is_ours = job.token == token if token is not None else not needs_token
         if job.state in states and is_ours:
             return "ok"
         if token is not None and (job.token != token or job.state == "unknown_retry"):
             return "lease_lost"
-        if token is None and needs_token and job.state != "failed":
+        if token is None and job.holds and job.queue in FIFO and job.state != "failed":
+            return "lease_lost"
+        if token is None and needs_token and job.state in (*LEASED, "unknown_retry"):
             return "lease_lost"
         return "invalid_state"
 
@@ -1220,13 +1225,14 @@ class Machine(RuleBasedStateMachine):
         if not jobs:
             return
         job = jobs[picked[0] % len(jobs)]
+        if call == "give_up":
+            self.give_up(job, job.token if picked[0] % 3 else None)
+            return
         query: LiteralString = {
             "retry": "select pgbaton.retry_job(%s, %s)",
             "skip": "select pgbaton.skip_job(%s, %s)",
             "delete": "select pgbaton.delete_job(%s, %s)",
             "requeue": "select q, pgbaton.requeue_dead_job(i)"
-            " from (values (%s::text, %s::bigint)) as v (q, i)",
-            "give_up": "select q, pgbaton.mark_job_unknown_stopped(i)"
             " from (values (%s::text, %s::bigint)) as v (q, i)",
         }[call]
         if job.state not in accepted:
@@ -1243,6 +1249,11 @@ class Machine(RuleBasedStateMachine):
             answer = self.rows(query, job.queue, job.id)[0][-1]
             job.was_skipped = call == "skip"
             self.resolve(call, job, answer)
+
+    def give_up(self, job: Job, token: int | None) -> None:
+        query: LiteralString = "select pgbaton.mark_job_unknown_stopped(%s, lease_token => %s)"
+        if self.single(query, job.id, token, (*LEASED, "unknown_retry")):
+            self.model.end(job, "unknown_stopped")
 
     def cancel(self, picked: list[int]) -> None:
         known = [*self.model.jobs, UNKNOWN_ID]
@@ -1265,7 +1276,7 @@ class Machine(RuleBasedStateMachine):
             if self.model.known(job.queue, job.dedup_id) is job:
                 self.model.jobs[answer].dedup_id = job.dedup_id
         else:
-            self.model.end(job, "unknown_stopped" if call == "give_up" else self.model.gone(job))
+            self.model.end(job, self.model.gone(job))
 
     @rule(
         call=st.sampled_from(["pause", "pause", "resume", "resume", "resume", "reset"]),

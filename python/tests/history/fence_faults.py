@@ -27,7 +27,17 @@ FENCE_FAULTS = [
         "_is_detachable",
         "a FIFO job needs no token",
         "fifo / complete_job",
-        "(span.held_key is null or span.policy is not null)",
+        "not pgbaton._needs_lease_token(span.queue_id)",
+    ),
+    fault(
+        "_needs_lease_token",
+        "only FIFO keys count",
+        "singleton / complete_job",
+        "q.policy not in ('standard', 'short')",
+        "q.policy = 'fifo'",
+    ),
+    fault(
+        "_needs_lease_token", "no limit counts", "only limited / fail_job", "q.is_limited", "false"
     ),
     fault("_is_detachable", "any state", "recovered / extend_leases", "span.state = any (states)"),
     fault("_detach_first", "any token", "fifo / fail_job", "states, is_fenced,", "states, false,"),
@@ -147,6 +157,12 @@ FENCE_FAULTS = [
         "any token",
         "given up / complete_job",
         "h.lease_token = _complete_late.lease_token",
+    ),
+    fault(
+        "_complete_late",
+        "no token",
+        "given up / complete_job",
+        "not pgbaton._needs_lease_token(h.queue_id)",
     ),
     fault(
         "_detach_claim",

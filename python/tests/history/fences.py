@@ -6,6 +6,7 @@ them runs. fence_faults.py plants a fault in each check, and names the pair that
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 
 import psycopg
@@ -43,6 +44,7 @@ ENDINGS = {
     "fail_job": f"select pgbaton.fail_job({ONE}, 'no', {TOKEN})",
     "fail_jobs": f"select verdict from pgbaton.fail_jobs({ALL}, '{{a,b,c}}', {TOKEN})",
     "stop_job": f"select pgbaton.stop_job({ONE}, 'no', {TOKEN})",
+    "mark_job_unknown_stopped": f"select pgbaton.mark_job_unknown_stopped({ONE}, '', {TOKEN})",
 }
 # These need a lease that has not been recovered.
 HOLDINGS = {
@@ -90,13 +92,28 @@ SHAPES = {
     "singleton": Shape("singleton", "abc"),
     "key batch": Shape("fifo", "aaa", key_batch_size=3),
     "limited": Shape("fifo", "abc", then="pgbaton.set_queue_limits('q', max_running => 9)"),
+    "only limited": Shape("standard", None, then="pgbaton.set_queue_limits('q', max_running => 9)"),
     "isolated": Shape("standard", "abc", then=f"pgbaton.isolate_jobs({ALL}, {TOKEN})"),
     "cancelling": Shape("fifo", "abc", then=f"pgbaton.cancel_jobs(job_ids => {ALL})"),
     "given up": Shape(
-        "fifo", "abc", then=f"pgbaton.mark_job_unknown_stopped(j) from unnest({ALL}) as j"
+        "fifo",
+        "abc",
+        then=f"pgbaton.mark_job_unknown_stopped(j, '', {TOKEN}) from unnest({ALL}) as j",
     ),
     "recovered": Shape("fifo", "abc"),
 }
+# Their jobs hold no key and no limit, so these calls may omit the token.
+PLAIN_SHAPES = ("one span", "a span each", "isolated")
+TOKEN_IS_OPTIONAL = (
+    "complete_job",
+    "complete_jobs",
+    "fail_job",
+    "fail_jobs",
+    "stop_job",
+    "stop_job_with_retry",
+    "acknowledge_cancellation",
+    "mark_job_unknown_stopped",
+)
 
 
 def claim(db, key_batch_size=1, lease="1 minute"):
@@ -168,13 +185,21 @@ def check_fence(db, clock, shape, calls):
         else:
             answer, _ = attempt(db, call, jobs, token)
             assert answer not in LEASE_LOST, f"{call} refused the right token"
-        # Only FIFO queues require a token, and not every call lets it be omitted.
-        if shape == "fifo" and call in ("complete_job", "complete_jobs", "fail_job", "stop_job"):
+        if shape not in PLAIN_SHAPES and call.split()[0] in TOKEN_IS_OPTIONAL:
             tokens["missing"] = None
         for kind, other in tokens.items():
             answer, has_changed = attempt(db, call, jobs, other)
             assert not has_changed, f"{call} changed a job under the {kind} token"
             assert answer in ((set(),) if call in SILENT else refusals), f"{call}, {kind} token"
+
+
+def check_missing_token(db, clock, shape):
+    """The calls that cannot omit the token change nothing if it is null."""
+    jobs, _, _ = hold(db, clock, shape)
+    for call in CALLS:
+        if call.split()[0] not in TOKEN_IS_OPTIONAL:
+            with suppress(psycopg.errors.NullValueNotAllowed, psycopg.errors.InvalidParameterValue):
+                assert not attempt(db, call, jobs, None)[1], f"{call} changed a job"
 
 
 def expire_a_key_batch(db, clock):

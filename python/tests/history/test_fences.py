@@ -28,6 +28,11 @@ def test_no_call_acts_under_a_wrong_token(shape, db, clock):
     fences.check_fence(db, clock, shape, fences.CALLS)
 
 
+@pytest.mark.parametrize("shape", fences.SHAPES)
+def test_no_call_takes_a_null_for_its_required_token(shape, db, clock):
+    fences.check_missing_token(db, clock, shape)
+
+
 @pytest.mark.parametrize("case", STORIES)
 def test_a_lease_keeps_its_jobs(case, db, open_session, clock):
     play(case, db, open_session, clock)

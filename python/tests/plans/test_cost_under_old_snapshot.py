@@ -512,6 +512,7 @@ NOT_COUNTED = {
     "report_leftovers": "a few times a minute",
     "report_crash": "once for each crash",
     "isolate_jobs": "once for each crash",
+    "first_deliveries": "reads the rows that job_statuses reads",
     "last_progress": "reads the two rows that report_progress reads",
     "isolated_jobs": "reads what claimed_jobs reads, and nothing without suspects",
     "queue_progress": "its callers pause in proportion to its cost",

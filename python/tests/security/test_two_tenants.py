@@ -103,8 +103,8 @@ def settle(conn: psycopg.Connection[Any], tenant: Tenant, first_id: int) -> None
         [jobs["completed"], Jsonb(tenant.secret), tokens[jobs["completed"]]],
     )
     conn.execute(
-        "select pgbaton.mark_job_unknown_stopped(%s, %s)",
-        [jobs["unknown_stopped"], tenant.its("error")],
+        "select pgbaton.mark_job_unknown_stopped(%s, %s, %s)",
+        [jobs["unknown_stopped"], tenant.its("error"), tokens[jobs["unknown_stopped"]]],
     )
     conn.execute(
         "select pgbaton.report_progress(%s, %s, 5, %s)",

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from pgbaton._client.calls import json_object, unchanged
+from pgbaton._client.own_claims import job_id_and_token, job_ids_and_token
 from pgbaton._client.protocol import (
     ExchangeRow,
     Subscription,
@@ -37,6 +38,7 @@ from pgbaton.models import (
     Exchange,
     ExpiredJob,
     FailedAttempts,
+    FirstDelivery,
     IsolatedJob,
     JobOutcome,
     JobProgress,
@@ -54,7 +56,7 @@ class WorkerCalls(Caller):
     """Each method converts its arguments, calls its function and reads the result."""
 
     def acknowledge_cancellation(
-        self, job_id: int, was_executing: bool, lease_token: int | None = None
+        self, job_id: int | ClaimedJob, was_executing: bool, lease_token: int | None = None
     ) -> None:
         """Acknowledges a cancellation: the job becomes stopped if it was executing, otherwise
         unknown_stopped, and the next job of its key runs.
@@ -63,11 +65,14 @@ class WorkerCalls(Caller):
         lost) or psycopg.errors.NullValueNotAllowed.
 
         Args:
-            job_id (int): the job's id.
+            job_id (int | ClaimedJob): the job's id. Or the claimed job, which supplies
+                lease_token.
             was_executing (bool): True if the worker had the job, and False if it did not know
                 it.
-            lease_token (int): from the claim; required in a FIFO queue.
+            lease_token (int): from the claim; required if the job holds a key or its queue has a
+                limit.
         """
+        job_id, lease_token = job_id_and_token(job_id, lease_token)
         self._run(
             "acknowledge_cancellation",
             {"job_id": integer(job_id), "was_executing": boolean(was_executing)},
@@ -253,7 +258,7 @@ class WorkerCalls(Caller):
         return self._value(int, "complete_claim", {"lease_token": integer(lease_token)})
 
     def complete_job(
-        self, job_id: int, result: Json = None, lease_token: int | None = None
+        self, job_id: int | ClaimedJob, result: Json = None, lease_token: int | None = None
     ) -> None:
         """Completes a job and stores its result.
 
@@ -263,13 +268,15 @@ class WorkerCalls(Caller):
         psycopg.errors.NullValueNotAllowed.
 
         Args:
-            job_id (int): the job's id.
+            job_id (int | ClaimedJob): the job's id. Or the claimed job, which supplies
+                lease_token.
             result (Json): the result to store; None for none.
-            lease_token (int): from the claim; required in a FIFO queue. Without it, the call may
-                end another worker's attempt. After the lease has expired, the token stays valid
-                until the job is claimed again or has failed permanently, except under a
-                key_limit and for the reserved jobs of a key batch.
+            lease_token (int): from the claim; required if the job holds a key or its queue has a
+                limit. After the lease has expired, the token stays valid until the job is
+                claimed again or has failed permanently, except under a key_limit and for the
+                reserved jobs of a key batch.
         """
+        job_id, lease_token = job_id_and_token(job_id, lease_token)
         self._run(
             "complete_job",
             {"job_id": integer(job_id)},
@@ -279,7 +286,7 @@ class WorkerCalls(Caller):
 
     def complete_jobs(
         self,
-        job_ids: Iterable[int],
+        job_ids: Iterable[int | ClaimedJob],
         lease_token: int | None = None,
         results: Iterable[Json] | None = None,
     ) -> list[Verdict]:
@@ -294,16 +301,18 @@ class WorkerCalls(Caller):
         identifies the result.
 
         Args:
-            job_ids (Iterable[int]): the jobs' ids.
-            lease_token (int): from the claim; required in a FIFO queue. Without it, the call may
-                end another worker's attempt. After the lease has expired, the token stays valid
-                until the job is claimed again or has failed permanently, except under a
-                key_limit and for the reserved jobs of a key batch.
+            job_ids (Iterable[int | ClaimedJob]): the jobs' ids. Or jobs of one claim, which
+                supply lease_token.
+            lease_token (int): from the claim; required if the job holds a key or its queue has a
+                limit. After the lease has expired, the token stays valid until the job is
+                claimed again or has failed permanently, except under a key_limit and for the
+                reserved jobs of a key batch.
             results (Iterable[Json]): one for each job, None for none.
 
         Returns:
             list[Verdict]: with the fields ordinal, job_id, verdict.
         """
+        job_ids, lease_token = job_ids_and_token(job_ids, lease_token)
         return self._rows(
             Verdict,
             "complete_jobs",
@@ -342,7 +351,7 @@ class WorkerCalls(Caller):
 
     def fail_job(
         self,
-        job_id: int,
+        job_id: int | ClaimedJob,
         error_message: str,
         lease_token: int | None = None,
         retryable: bool | None = None,
@@ -356,13 +365,14 @@ class WorkerCalls(Caller):
         psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue.
 
         Args:
-            job_id (int): the job's id.
+            job_id (int | ClaimedJob): the job's id. Or the claimed job, which supplies
+                lease_token.
             error_message (str): what went wrong; not empty. Above 1,048,576 characters it is
                 truncated and marked as such.
-            lease_token (int): from the claim; required in a FIFO queue. Without it, the call may
-                end another worker's attempt. After the lease has expired, the token stays valid
-                until the job is claimed again or has failed permanently, except under a
-                key_limit and for the reserved jobs of a key batch.
+            lease_token (int): from the claim; required if the job holds a key or its queue has a
+                limit. After the lease has expired, the token stays valid until the job is
+                claimed again or has failed permanently, except under a key_limit and for the
+                reserved jobs of a key batch.
             retryable (bool): False makes the failure permanent. Default true.
             retry_in (Interval): the wait before the next attempt, overriding that of the job or
                 the queue.
@@ -372,6 +382,7 @@ class WorkerCalls(Caller):
             JobState: the new state: retry, or failed if no attempt is left or retryable is
                 False.
         """
+        job_id, lease_token = job_id_and_token(job_id, lease_token)
         return self._value(
             job_state,
             "fail_job",
@@ -384,7 +395,7 @@ class WorkerCalls(Caller):
 
     def fail_jobs(
         self,
-        job_ids: Iterable[int],
+        job_ids: Iterable[int | ClaimedJob],
         error_messages: Iterable[str],
         lease_token: int | None = None,
         retryable: bool | None = None,
@@ -401,12 +412,13 @@ class WorkerCalls(Caller):
         lengths.
 
         Args:
-            job_ids (Iterable[int]): the jobs' ids.
+            job_ids (Iterable[int | ClaimedJob]): the jobs' ids. Or jobs of one claim, which
+                supply lease_token.
             error_messages (Iterable[str]): one for each job; not empty.
-            lease_token (int): from the claim; required in a FIFO queue. Without it, the call may
-                end another worker's attempt. After the lease has expired, the token stays valid
-                until the job is claimed again or has failed permanently, except under a
-                key_limit and for the reserved jobs of a key batch.
+            lease_token (int): from the claim; required if the job holds a key or its queue has a
+                limit. After the lease has expired, the token stays valid until the job is
+                claimed again or has failed permanently, except under a key_limit and for the
+                reserved jobs of a key batch.
             retryable (bool): False makes the failures permanent. Default true.
             error_stacks (Iterable[str | None]): a stack trace for each job (None for none) of up
                 to 65,536 characters, kept for job_attempts.
@@ -414,6 +426,7 @@ class WorkerCalls(Caller):
         Returns:
             list[Verdict]: with the fields ordinal, job_id, verdict.
         """
+        job_ids, lease_token = job_ids_and_token(job_ids, lease_token)
         return self._rows(
             Verdict,
             "fail_jobs",
@@ -472,6 +485,28 @@ class WorkerCalls(Caller):
             until=instant(until),
             job_type=text(job_type),
             tags=texts(tags),
+        )
+
+    def first_deliveries(self, queue: str, job_ids: Iterable[int]) -> list[FirstDelivery]:
+        """Lets a gateway accept a job's id alone as the name of its first delivery.
+
+        Returns a row for each of the jobs that is in this queue or its history, in input order.
+        lease_token is that of the job's first claim while that claim can still be reported, and
+        otherwise None. It is never the token of a later claim, even if a release gave that the
+        same attempt number.
+
+        Raises UnknownQueue, NotPermitted, psycopg.errors.ArraySubscriptError or
+        psycopg.errors.NullValueNotAllowed.
+
+        Args:
+            queue (str): the queue's name.
+            job_ids (Iterable[int]): the jobs' ids.
+
+        Returns:
+            list[FirstDelivery]: with the fields job_id, lease_token.
+        """
+        return self._rows(
+            FirstDelivery, "first_deliveries", {"queue": text(queue), "job_ids": integers(job_ids)}
         )
 
     def has_rate_limit(self, queue: str) -> bool:
@@ -583,22 +618,32 @@ class WorkerCalls(Caller):
             {"job_id": integer(job_id), "lease_token": integer(lease_token)},
         )
 
-    def mark_job_unknown_stopped(self, job_id: int, error_message: str | None = None) -> None:
+    def mark_job_unknown_stopped(
+        self,
+        job_id: int | ClaimedJob,
+        error_message: str | None = None,
+        lease_token: int | None = None,
+    ) -> None:
         """Finishes a job as unknown_stopped, for when it is not known whether it is still running.
 
         If it held its key, the next job runs. A late completion by its worker is still accepted.
 
-        Raises UnknownJob (no such job), InvalidState (neither running nor recovered) or
-        psycopg.errors.NullValueNotAllowed.
+        Raises UnknownJob (no such job), InvalidState (neither running nor recovered), LeaseLost
+        (lease lost) or psycopg.errors.NullValueNotAllowed.
 
         Args:
-            job_id (int): the job's id.
+            job_id (int | ClaimedJob): the job's id. Or the claimed job, which supplies
+                lease_token.
             error_message (str): the reason. Default ''.
+            lease_token (int): from the claim; required if the job holds a key or its queue has a
+                limit.
         """
+        job_id, lease_token = job_id_and_token(job_id, lease_token)
         self._run(
             "mark_job_unknown_stopped",
             {"job_id": integer(job_id)},
             error_message=text(error_message),
+            lease_token=integer(lease_token),
         )
 
     def mark_worker_unresponsive(self, worker_id: str) -> int:
@@ -617,7 +662,9 @@ class WorkerCalls(Caller):
         """
         return self._value(int, "mark_worker_unresponsive", {"worker_id": text(worker_id)})
 
-    def parent_outcomes(self, job_id: int, lease_token: int | None = None) -> list[JobOutcome]:
+    def parent_outcomes(
+        self, job_id: int | ClaimedJob, lease_token: int | None = None
+    ) -> list[JobOutcome]:
         """The outcomes of the jobs that a running job waited for, each with its result and last
         error; no rows if it had no dependencies.
 
@@ -630,13 +677,15 @@ class WorkerCalls(Caller):
         psycopg.errors.NullValueNotAllowed.
 
         Args:
-            job_id (int): the job's id.
+            job_id (int | ClaimedJob): the job's id. Or the claimed job, which supplies
+                lease_token.
             lease_token (int): from the claim; None skips the check.
 
         Returns:
             list[JobOutcome]: with the fields job_id, state, resolution, result, error_message,
                 ended_at.
         """
+        job_id, lease_token = job_id_and_token(job_id, lease_token)
         return self._rows(
             JobOutcome,
             "parent_outcomes",
@@ -1059,7 +1108,10 @@ class WorkerCalls(Caller):
         )
 
     def stop_job(
-        self, job_id: int, error_message: str | None = None, lease_token: int | None = None
+        self,
+        job_id: int | ClaimedJob,
+        error_message: str | None = None,
+        lease_token: int | None = None,
     ) -> None:
         """Finishes a running or recovered job as stopped: it does not run again.
 
@@ -1069,13 +1121,15 @@ class WorkerCalls(Caller):
         psycopg.errors.NullValueNotAllowed.
 
         Args:
-            job_id (int): the job's id.
+            job_id (int | ClaimedJob): the job's id. Or the claimed job, which supplies
+                lease_token.
             error_message (str): the reason; may be empty. Default ''.
-            lease_token (int): from the claim; required in a FIFO queue. Without it, the call may
-                end another worker's attempt. After the lease has expired, the token stays valid
-                until the job is claimed again or has failed permanently, except under a
-                key_limit and for the reserved jobs of a key batch.
+            lease_token (int): from the claim; required if the job holds a key or its queue has a
+                limit. After the lease has expired, the token stays valid until the job is
+                claimed again or has failed permanently, except under a key_limit and for the
+                reserved jobs of a key batch.
         """
+        job_id, lease_token = job_id_and_token(job_id, lease_token)
         self._run(
             "stop_job",
             {"job_id": integer(job_id)},
@@ -1084,7 +1138,7 @@ class WorkerCalls(Caller):
         )
 
     def stop_job_with_retry(
-        self, job_id: int, error_message: str, lease_token: int | None = None
+        self, job_id: int | ClaimedJob, error_message: str, lease_token: int | None = None
     ) -> None:
         """Finishes a job that failed while it was being cancelled: it becomes stopped, with its
         message, and one more retry is counted.
@@ -1093,10 +1147,13 @@ class WorkerCalls(Caller):
         lost), psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue.
 
         Args:
-            job_id (int): the job's id.
+            job_id (int | ClaimedJob): the job's id. Or the claimed job, which supplies
+                lease_token.
             error_message (str): what went wrong; not empty.
-            lease_token (int): from the claim; required in a FIFO queue.
+            lease_token (int): from the claim; required if the job holds a key or its queue has a
+                limit.
         """
+        job_id, lease_token = job_id_and_token(job_id, lease_token)
         self._run(
             "stop_job_with_retry",
             {"job_id": integer(job_id), "error_message": text(error_message)},

@@ -42,7 +42,7 @@ NEVER = {
         take_lease_failures wait_for_subscriptions repair_sequences wait_for_results
         take_expired_retries wait_causes claim_announced
         why_not_running unregister_worker parent_outcomes blocked_jobs job_dependencies
-        last_progress spark_latest spark_lookup spark_forget spark_renew""",
+        first_deliveries last_progress spark_latest spark_lookup spark_forget spark_renew""",
     "the trigger of the view enqueue_inbox, which is tried": "enqueue_inbox_rows",
     "what it makes due or takes back, a sleeper's own look does as well: by the clock, below":
         "run_maintenance recover_stale_jobs",
@@ -235,7 +235,7 @@ WAYS = {
         Way("stop_job(%(job)s, '', %(token)s)", TWO, BATON),
         Way("stop_job_with_retry(%(job)s, 'no', %(token)s)", Scene.cancel_one_before_another,
             ("fifo", "continue")),
-        Way("mark_job_unknown_stopped(%(job)s)", TWO, BATON),
+        Way("mark_job_unknown_stopped(%(job)s, '', %(token)s)", TWO, BATON),
         Way("acknowledge_cancellation(%(job)s, true, %(token)s)", Scene.cancel_one_before_another,
             BATON),
         Way("mark_worker_unresponsive(%(worker)s)", ONE),

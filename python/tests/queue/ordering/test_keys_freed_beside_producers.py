@@ -20,7 +20,7 @@ RUNNING = {
         "release_jobs(array[%(job)s::bigint], %(token)s)",
         "cancel_jobs(job_ids => array[%(job)s::bigint])",
     ],
-    "unknown": ["mark_job_unknown_stopped(%(job)s)"],
+    "unknown": ["mark_job_unknown_stopped(%(job)s, '', %(token)s)"],
 }
 
 

@@ -167,7 +167,10 @@ WORKING: dict[str, Callable[[Stranger], None]] = {
     "extend_leases": simply("select from pgbaton.extend_leases(array[%(job)s], %(token)s)"),
     "fail_job": simply("select pgbaton.fail_job(%(job)s, 'no', %(token)s)"),
     "fail_jobs": simply("select from pgbaton.fail_jobs(array[%(job)s], array['no'], %(token)s)"),
-    "mark_job_unknown_stopped": simply("select pgbaton.mark_job_unknown_stopped(%(job)s)"),
+    "mark_job_unknown_stopped": simply(
+        "select pgbaton.mark_job_unknown_stopped(%(job)s, '', %(token)s)"
+    ),
+    "first_deliveries": simply("select from pgbaton.first_deliveries('q', array[%(job)s])"),
     "mark_worker_unresponsive": simply("select pgbaton.mark_worker_unresponsive(%(worker)s)"),
     "last_progress": simply("select from pgbaton.last_progress(%(job)s, %(token)s)"),
     "parent_outcomes": simply("select from pgbaton.parent_outcomes(%(job)s, %(token)s)"),

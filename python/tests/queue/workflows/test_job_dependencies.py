@@ -338,7 +338,7 @@ ENDS: dict[str, list[LiteralString]] = {
         "select pgbaton.cancel_jobs(job_ids => array[%(job)s::bigint])",
         "select pgbaton.stop_job_with_retry(%(job)s, 'no', %(token)s)",
     ],
-    "is unknown": ["select pgbaton.mark_job_unknown_stopped(%(job)s)"],
+    "is unknown": ["select pgbaton.mark_job_unknown_stopped(%(job)s, '', %(token)s)"],
     "is cancelled": [
         "select pgbaton.release_jobs(array[%(job)s::bigint], %(token)s)",
         "select pgbaton.cancel_jobs(job_ids => array[%(job)s::bigint])",
