@@ -13,6 +13,11 @@ pytestmark = pytest.mark.slow
 TAG = "it's -a tag"
 
 
+@pytest.fixture(autouse=True)
+def labels(client):
+    client.set_fifo_mode("mail", False)
+
+
 def named(result):
     """The words of the first command in a hint."""
     return shlex.split(re.findall(r"hint: .*?`pgbaton ([^`]*)`", result.stderr)[0])

@@ -84,13 +84,14 @@ def test_a_worker_is_released(run, client):
 @pytest.mark.slow
 def test_the_notes_on_a_queue(run, client):
     client.create_queue(AWKWARD)
-    job = client.enqueue_job(AWKWARD, singleton_key="k", tenant="a")
+    enqueue = ("enqueue", "--key", "k", "--tenant", "a", "--", AWKWARD)
+    run.out(*pasted(run(*enqueue).stderr, "queue tenants --on"))
+    run.out(*pasted(run(*enqueue).stderr, "queue update --fifo"))
+    job = int(run.out(*enqueue))
     [claimed] = client.claim_job_batch("w")
     client.fail_job(job, "down", claimed.lease_token, retry_in="1 hour")
     client.pause_queue(AWKWARD)
     notes = run("doctor").stdout
-    run.out(*pasted(notes, "queue tenants --on"))
-    run.out(*pasted(notes, "queue update --fifo"))
     run.out(*pasted(notes, "job reschedule"), "--yes")
     run.out(*pasted(run.out("job", "why", job), "queue resume"))
     assert client.get_tenant_mode(AWKWARD).has_tenants

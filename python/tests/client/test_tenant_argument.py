@@ -104,7 +104,10 @@ def test_a_task_computes_its_tenant():
 
 
 def test_a_periodic_task_has_its_tenant(dsn):
-    worker = Worker(dsn, create_queues=True)
+    with Client(dsn) as client:
+        client.create_queue("mail")
+        client.set_tenant_mode("mail")
+    worker = Worker(dsn)
     worker.add(task("mail", "digest", tenant="a", schedule="@yearly")(lambda: None))
     worker.run(burst=True)
     with Client(dsn) as client:
@@ -122,6 +125,7 @@ def test_a_periodic_task_has_its_tenant(dsn):
 def test_a_hold_warns_if_it_misses_older_jobs(dsn, caplog, hold):
     with Client(dsn) as client:
         client.create_queue("mail")
+        client.set_tenant_mode("mail", False)
         client.enqueue_job("mail", tenant="older")
         client.cancel_jobs(job_ids=[client.enqueue_job("mail", tenant="drained")])
         client.set_tenant_mode("mail")

@@ -26,6 +26,7 @@ POISON = "[1" + "0" * 5000 + "]"
 def client(dsn: str) -> Iterator[Client]:
     with Client(dsn) as client:
         client.create_queue("q", max_attempts=3)
+        client.set_fifo_mode("q", False)
         client.create_fifo_queue("f")
         yield client
 

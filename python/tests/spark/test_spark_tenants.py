@@ -37,6 +37,9 @@ def test_only_the_argument_makes_a_tenant(spark, dsn, client):
     write = foreach_batch("mail", dsn, "stream", tenant=F.lit("b"), method="jdbc")
     with pytest.raises(InvalidState, match="has a tenant"):
         write(rows, 0)
+    client.create_queue("plain")
+    with pytest.raises(InvalidState, match="has a key"):
+        enqueue(rows, dsn, "plain", key="tenant", partitions=1)
     client.set_tenant_mode("mail", False)
     for number in range(2):
         write(rows, number)

@@ -173,6 +173,7 @@ def test_any_text_arrives_and_a_run_id_belongs_to_its_queue(spark, dsn, conn, qu
     at = datetime(2999, 1, 2, 3, 4, 5, 678901, UTC)
     given = {"key": "t", "job_type": "t", "dedup": "t", "tags": F.array("t"), "run_at": F.lit(at)}
     conn.execute("select pgbaton.create_queue(%s)", [ODD])
+    conn.execute("select pgbaton.set_fifo_mode(%s, false)", [ODD])
     for name, inserted in (("orders", 5), (ODD, 5), (ODD, 0)):
         done = queue.enqueue(df, dsn, name, run_id=ODD, partitions=1, **given)
         assert (done.inserted, done.already) == (inserted, 5 - inserted)

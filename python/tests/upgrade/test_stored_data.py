@@ -133,7 +133,7 @@ def test_leases_and_dedup_ids_hold(conn):
 
 @pytest.mark.parametrize("queue", ["line", "key"])
 def test_order_is_kept_and_new_jobs_come_last(conn, queue):
-    call(conn, "enqueue_job(%s, '70', singleton_key => 'k')", queue)
+    call(conn, "enqueue_job(%s, '70', singleton_key => %s)", queue, "k" if queue == "key" else None)
     assert claim(conn, "key", 1) == []
     call(conn, "resume_key('key', 'k')")
     seen = []

@@ -16,6 +16,7 @@ JOBS = 6
 def client(dsn):
     with Client(dsn) as client:
         client.create_queue("q", max_attempts=1)
+        client.set_fifo_mode("q", False)
         yield client
 
 
@@ -108,6 +109,7 @@ def test_jobs_that_finish_later_are_not_erased(client):
 )
 def test_jobs_that_run_meanwhile_count_as_they_were(client, search, expected):
     client.create_queue("again", max_attempts=100, retry_delay=timedelta(0))
+    client.set_fifo_mode("again", False)
     enqueue(client, "again")
     ours, others = claim(client, "again", count=3), claim(client, "again", "other", count=1)
     fail(client, ours)

@@ -41,6 +41,7 @@ def worker(db: Session, open_session: Open, clock: Clock, request) -> Session:
     """Idle, on queues whose first lane exists."""
     for name in "qr":
         db.rows("select pgbaton.create_queue(%s, %s::pgbaton.queue_policy)", name, request.param)
+        db.take_keys_as_labels()
     db.enqueue("q", "first")
     db.complete(db.claim("q"))
     session = open_session()
@@ -89,6 +90,7 @@ def test_a_child_is_not_slept_on_while_other_queues_children_are_released(
     db: Session, worker: Session, clock: Clock, shape: str
 ) -> None:
     db.rows("select pgbaton.create_queue('unserved')")
+    db.take_keys_as_labels()
     last = parent = db.enqueue("q", "parent")
     token = db.claim("q")[parent]
     add = "select pgbaton.enqueue_job(%s, singleton_key => 'k', after => %s, on_failed => %s)"
@@ -178,6 +180,7 @@ def test_a_queue_that_was_created_again_keeps_its_job_types(db: Session, worker:
 
 def test_an_operators_cancellation_wakes_a_worker_for_the_end_of_the_chain(db, worker, clock):
     db.rows("select pgbaton.create_queue('unserved')")
+    db.take_keys_as_labels()
     add = "select pgbaton.enqueue_job(%s, singleton_key => 'k', after => %s, on_failed => %s)"
     first = db.enqueue("unserved")
     last = db.one(add, "q", [db.one(add, "unserved", [first], "cancel")], "run")

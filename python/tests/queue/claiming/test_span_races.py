@@ -145,6 +145,7 @@ def test_a_call_finds_its_job_after_its_span_was_split(
 
 def test_taking_over_500_spans_from_a_worker_finds_one_that_was_split(db, open_session, sound):
     db.rows("select pgbaton.create_queue('many')")
+    db.take_keys_as_labels()
     db.rows("select pgbaton.enqueue_job('many', singleton_key => 'k') from generate_series(1, 520)")
     middle = db.enqueue_batch("many", 3)[1]
     claim = (

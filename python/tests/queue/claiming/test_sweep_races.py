@@ -15,6 +15,7 @@ LEVELS = ["read committed", "repeatable read", "serializable"]
 def queues(db, clock):
     db.rows("select pgbaton.create_queue('keyed', 'singleton', lease => '1 year')")
     db.rows("select pgbaton.create_queue('plain', lease => '1 year')")
+    db.take_keys_as_labels()
     db.rows("select pgbaton.create_queue('idle')")
     for queue in ("keyed", "plain"):
         db.enqueue(queue, "k")

@@ -61,6 +61,7 @@ def put(
 def create(db: Session, policy: str = "standard", **options: str) -> None:
     given = "".join(f", {name} => '{value}'" for name, value in options.items())
     db.rows(f"select pgbaton.create_queue('q', '{policy}'{given})")
+    db.take_keys_as_labels()
 
 
 def live(db: Session) -> list[str]:

@@ -20,6 +20,7 @@ def queue(request: pytest.FixtureRequest, db: Session) -> str:
         db.rows("select pgbaton.create_fifo_queue('q')")
     else:
         db.rows("select pgbaton.create_queue('q')")
+        db.take_keys_as_labels()
     return request.param
 
 

@@ -60,6 +60,7 @@ def answer(db: Session, call: str, job: int, token: int | None) -> object:
 @pytest.mark.parametrize("call", CALLS)
 def test_a_wrong_token_changes_nothing(db: Session, clock: Clock, policy: str, call: str) -> None:
     db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", policy)
+    db.take_keys_as_labels()
     job, other = db.enqueue("q", "a"), db.enqueue("q", "b")
     old = db.claim("q", 1, "1 minute")
     clock.advance("61 seconds")

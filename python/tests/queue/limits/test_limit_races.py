@@ -22,6 +22,7 @@ POLICIES = ("standard", "fifo", "singleton", "short")
 
 def create(db: Session, policy: str, limits: LiteralString, queue: str = "q") -> None:
     db.rows("select pgbaton.create_queue(%s, %s::pgbaton.queue_policy)", queue, policy)
+    db.take_keys_as_labels()
     db.rows(f"select pgbaton.set_queue_limits(%s, {limits})", queue)
 
 
@@ -233,6 +234,7 @@ def test_new_limits_count_open_claims(
 ) -> None:
     """They wait for a claim that knows of none."""
     db.rows("select pgbaton.create_queue('q', %s::pgbaton.queue_policy)", policy)
+    db.take_keys_as_labels()
     fill(db, 6)
     claiming = open_session()
     claiming.begin()
@@ -261,6 +263,7 @@ def test_a_claim_notices_limits_that_come_while_it_is_under_way(
 ) -> None:
     other = open_session()
     db.rows("select pgbaton.create_queue('q', %s::pgbaton.queue_policy)", policy)
+    db.take_keys_as_labels()
     if is_limited:
         db.rows("select pgbaton.set_queue_limits('q', rate_count => 100, rate_interval => '1 s')")
     fill(db, 10)

@@ -22,6 +22,7 @@ def clock(db: Session):
 def jobs(db: Session, clock: Clock) -> list[int]:
     """Two jobs that have waited long enough for health() to report them."""
     db.rows("select pgbaton.create_queue('q'), pgbaton.set_tenant_mode('q')")
+    db.take_keys_as_labels()
     jobs = [db.enqueue("q", key, tags=["tenant:a"]) for key in "ab"]
     clock.advance("1 hour")
     return jobs

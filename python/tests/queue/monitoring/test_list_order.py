@@ -64,6 +64,7 @@ def test_every_search_pages_by_time(conn, pool, oldest_first):
     client = pool[0]
     for queue in "ab":
         client.create_queue(queue)
+        client.set_fifo_mode(queue, False)
     made = []
     for _ in range(80):
         [producer] = dice.choices(pool, [30, 10, 3, 1])
@@ -153,6 +154,7 @@ def test_paging_from_an_erased_job_loses_none(pool, oldest_first, erased):
 def test_paging_through_the_failures_of_a_key_while_retrying_them(pool, oldest_first):
     client = pool[0]
     client.create_queue("q", max_attempts=1)
+    client.set_fifo_mode("q", False)
     made = [pool[n % 4].enqueue_job("q", singleton_key="k") for n in range(20)]
     for job in client.claim_job_batch("w", ["q"], batch_size=20):
         client.fail_job(job.id, "refused", job.lease_token)
@@ -235,6 +237,7 @@ def test_key_history_orders_a_dead_letter_by_its_last_attempt(dsn, pool):
 def test_a_key_without_order_shows_what_ran_and_then_the_rest(dsn, pool):
     client = pool[0]
     client.create_queue("q")
+    client.set_fifo_mode("q", False)
     made = [pool[-n % 4].enqueue_job("q", singleton_key="k", priority=n) for n in range(6)]
     for _ in range(2):
         [job] = client.claim_job_batch("w", ["q"], batch_size=1)

@@ -55,6 +55,7 @@ def queues(conn: Connection) -> None:
         "select pgbaton.create_queue('c', retry_delay => '0', retry_backoff => false),"
         " pgbaton.create_fifo_queue('keys', retry_delay => '0', retry_backoff => false)"
     )
+    conn.execute("select pgbaton.set_fifo_mode('c', false)")
 
 
 @pytest.fixture

@@ -84,6 +84,7 @@ class Scene:
             policy,
             "continue" if self.policy == "continue" else "block",
         )
+        self.db.take_keys_as_labels()
 
     def add_next(self) -> None:
         self.db.enqueue("q", self.key, run_at=self.run_at)

@@ -230,6 +230,7 @@ def strangers(
     db: Session, open_session: Open, request: pytest.FixtureRequest
 ) -> tuple[Stranger, Stranger]:
     db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", request.param)
+    db.take_keys_as_labels()
     db.rows("select pgbaton.create_queue('plain'), pgbaton.subscribe('q', 'topic')")
     db.rows("select pgbaton.run_maintenance()")
     one, other = open_session(), open_session()

@@ -37,6 +37,7 @@ class Stream:
 def jobs(conn: Conn) -> tuple[list[int], int]:
     """Six claimed jobs, and the token of their claim. Each has a key, so that none shares a row."""
     conn.execute("select pgbaton.create_queue('mail')")
+    conn.execute("select pgbaton.set_fifo_mode('mail', false)")
     conn.execute(
         "select pgbaton.enqueue_batch('mail', array_fill('1'::jsonb, array[6]), '{a,b,c,d,e,f}')"
     )

@@ -19,6 +19,7 @@ REMOVALS = [
 
 def dead_letter(db, policy="fifo"):
     db.rows("select pgbaton.create_queue('q', %s::pgbaton.queue_policy)", policy)
+    db.take_keys_as_labels()
     job = db.one(
         "select pgbaton.enqueue_job('q', '\"bad\"', singleton_key => 'k', dedup_id => 'd')"
     )

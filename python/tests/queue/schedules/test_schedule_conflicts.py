@@ -26,6 +26,8 @@ def test_policies_that_drop_jobs_report_conflicts(client, caplog, call):
     for policy in ["standard", "fifo", "singleton", "short", "stately", "exclusive"]:
         caplog.clear()
         client.create_queue(policy, policy=policy)
+        if policy == "standard":
+            client.set_fifo_mode(policy, False)
         for name in "abab":
             getattr(client, call)(name + policy, policy, "@daily", singleton_key="k", job_type=name)
         group = f'"a{policy}", "b{policy}" in the {policy} queue'

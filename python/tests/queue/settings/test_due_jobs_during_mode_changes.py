@@ -16,6 +16,7 @@ pytestmark = [
 def jobs(db, clock, key, enabled):
     """Two jobs of the key whose delays have just ended."""
     db.rows("select pgbaton.create_queue('q'), pgbaton.create_queue('other')")
+    db.take_keys_as_labels()
     delayed = db.enqueue("q", key, run_at=db.one("select pgbaton._now() + interval '1 minute'"))
     later = db.enqueue("q", key, run_at=db.one("select pgbaton._now() + interval '90 seconds'"))
     db.rows(MODE, not enabled)

@@ -26,6 +26,7 @@ def test_a_queue_change_and_an_open_worker_both_commit(
     db, open_session, sound, policy, finish, change, enqueues_first
 ):
     db.rows("select pgbaton.create_queue('q', %s)", policy)
+    db.take_keys_as_labels()
     db.enqueue("q", "k")
     [job] = db.claim("q").items()
     steps = [lambda: db.rows(finish, *job), lambda: db.enqueue("q", "k")]
@@ -41,6 +42,7 @@ def test_a_queue_change_and_an_open_worker_both_commit(
 
 def test_claims_skip_a_queue_whose_change_waits_for_a_worker(db, open_session):
     db.rows("select pgbaton.create_queue('q'), pgbaton.create_queue('other')")
+    db.take_keys_as_labels()
     db.enqueue("q")
     worker = open_session()
     claimed = worker.claim("q")

@@ -233,6 +233,7 @@ def test_stored_rows_are_aborted_or_committed(
 ) -> None:
     """Rows that stand in pgbaton.job already: never a place in line without its row."""
     db.rows("select pgbaton.create_fifo_queue('q'), pgbaton.create_queue('plain')")
+    db.take_keys_as_labels()
     for name in ("q", "plain"):
         db.enqueue(name, "other")
     keys = "null" if queue == "plain" else "'{k,k}'"
@@ -432,6 +433,7 @@ def test_replacing_many_jobs_and_cancelling_them(
 ) -> None:
     """Against the order of their ids, in spans of their own; the gate has the one in the middle."""
     db.rows("select pgbaton.create_queue('q', %s)", policy)
+    db.take_keys_as_labels()
     names = ["c", "b", "a"]
     ids = [db.enqueue("q", name, dedup_id=name) for name in names[::-1]]
     gate.begin()

@@ -22,6 +22,7 @@ def test_completing_in_opposite_order_does_not_deadlock(
 ) -> None:
     """Both name the same forty jobs, and wait at one in the middle until both are under way."""
     db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", queue)
+    db.take_keys_as_labels()
     jobs = [db.enqueue("q", f"key {n}") for n in range(40)]
     # Two claims, so that there are spans to lock in two orders.
     token = db.claim("q", 40)[jobs[0]]
