@@ -21,8 +21,10 @@ begin
                 then 'lease_lost'
             when lease_token is null and v_span.held_key is not null and v_span.policy is null
                 and v_span.state <> 'failed' then 'lease_lost'
-            when lease_token is null and v_span.state in ('active', 'cancelling', 'unknown_retry')
-                and pgbaton._needs_lease_token(v_span.queue_id) then 'lease_lost'
+            when lease_token is null and (
+                v_span.state in ('active', 'cancelling', 'unknown_retry')
+                or pgbaton._is_reserved(v_span.state, v_span.lease_token, v_span.queue_id, v_span.singleton_key)
+            ) and pgbaton._needs_lease_token(v_span.queue_id) then 'lease_lost'
             else 'invalid_state'
         end;
     end if;

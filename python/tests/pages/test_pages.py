@@ -45,6 +45,7 @@ RUN_BY = {
     ("docs/django.md", "python"): "apps/test_example_apps.py",
     ("docs/django.md", "sh"): "apps/test_example_apps.py",
     ("docs/how-a-claim-works.md", "sql"): "pages/test_claim_tour.py",
+    ("docs/http.md", "js"): HERE,
     ("docs/http.md", "sh"): HERE,
     ("docs/http.md", "sql"): HERE,
     ("docs/http.md", "toml"): HERE,
@@ -199,6 +200,24 @@ def test_the_http_of_the_guide(dsn: str) -> None:
                 answer = answer.replace(new[1], ids[new[1]])
             assert found == answer
     assert calls.count("curl") == calls.count("# {") == 11
+
+
+def test_the_guide_reopens_only_a_closed_event_source() -> None:
+    require("node")
+    [example] = blocks("docs/http.md", "js")
+    script = f"""
+        const sources = [], handle = console.log, setTimeout = (call) => call();
+        class EventSource {{ static CLOSED = 2; constructor() {{ sources.push(this); }} }}
+        {example}
+        listen();
+        for (const state of [0, EventSource.CLOSED]) {{
+            sources[0].readyState = state;
+            sources[0].onerror();
+            sources.at(-1).onmessage({{ data: String(sources.length) }});
+        }}
+    """
+    said = subprocess.run(["node"], input=script, capture_output=True, text=True, check=True)
+    assert said.stdout.split() == ["1", "2"]
 
 
 def test_the_tokens_of_the_guide(dsn: str, conn: psycopg.Connection[Any], tmp_path: Path) -> None:

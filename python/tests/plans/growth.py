@@ -109,6 +109,7 @@ LISTS = {
         "complete_jobs": f"complete_jobs(<ids>, <token>, {TEXTS}::jsonb[])",
         "extend_leases": "extend_leases(<ids>, <token>)",
         "fail_jobs": f"fail_jobs(<ids>, {TEXTS}, <token>)",
+        "first_deliveries": "first_deliveries(<queue>, <ids>)",
         "isolate_jobs": "isolate_jobs(<ids>, <token>)",
         "release_jobs": "release_jobs(<ids>, <token>)",
         "start_jobs": "start_jobs(<ids>, <token>)",

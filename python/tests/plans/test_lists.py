@@ -22,6 +22,7 @@ CLAIMED = {
 }
 WAITING = {
     "cancel_jobs": "select pgbaton.cancel_jobs(job_ids => %(ids)s)",
+    "first_deliveries": "select pgbaton.first_deliveries(%(queue)s, %(ids)s)",
     "job_deadlines": "select pgbaton.job_deadlines(%(ids)s)",
     "job_statuses": "select pgbaton.job_statuses(%(ids)s)",
     "list_blocked_keys": "select pgbaton.list_blocked_keys(%(ids)s)",
