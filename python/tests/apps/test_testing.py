@@ -449,7 +449,7 @@ def test_clean_keeps_limits_and_frees_their_permits(test_dsn):
         limits = client.list_queue_limits()
         for _ in range(2):
             for queue, admitted in (("q", 2), ("fifo", 3)):
-                client.enqueue_batch(queue, range(5), list("abcde"))
+                client.enqueue_batch(queue, range(5), list("abcde") if queue == "fifo" else None)
                 assert len(client.claim_job_batch("w", [queue])) == admitted
             clean(client)
         assert client.list_queue_limits() == limits

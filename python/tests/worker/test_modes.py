@@ -169,6 +169,8 @@ def test_every_mode_gives_the_same_results(dsn, client, mode, feature):
 def test_every_mode_has_the_same_concurrency(dsn, client, mode, policy, limits, keys, expected):
     """run_jobs has one connection, so it shows its concurrency only in batches."""
     client.create_queue("q", policy=policy)
+    if policy == "standard":
+        client.set_fifo_mode("q", False)
     if limits:
         client.set_queue_limits("q", **limits)
     ids = client.enqueue_batch("q", range(12), [str(n % keys) for n in range(12)])
