@@ -80,6 +80,7 @@ begin
         if found then
             insert into pgbaton.setting (queue_id, name, value)
             select v_wanted.id, g.key, g.value from jsonb_each_text(v_settings) as g;
+            perform pgbaton._wake_for_new_queue(queue);
             return;
         end if;
     end loop;

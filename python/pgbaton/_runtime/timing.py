@@ -28,9 +28,6 @@ BURST_TIMEOUT = 5.0
 """A burst ends after waiting this long for locked work: its transaction may stay open for hours."""
 QUEUE_SUSPENSION = 5.0
 """A queue whose claim raised is left out for this long, so that it does not slow the others."""
-QUEUE_CHECK = 20.0
-"""This long after the last general claim, the next poll is one, as no other call reports a queue
-that is missing. A drop wakes only the workers that were registered when it began."""
 
 # Claiming ahead
 

@@ -92,3 +92,13 @@ def test_prepare_transaction_needs_notifications_off(matrix: Matrix) -> None:
         refused = matrix.a.refusal("prepare transaction 'cell'")
         assert refused == ("0A000" if is_on else None)
     matrix.b.rows("commit prepared 'cell'")
+
+
+def test_a_new_queue_can_be_prepared_unless_a_worker_waits_for_it(matrix: Matrix) -> None:
+    matrix.db.rows(SLEEP)
+    matrix.db.rows("""select pgbaton.wait_for_subscriptions('w', '[{"queue": "awaited"}]')""")
+    for queue, refusal in (("awaited", "0A000"), ("new", None)):
+        matrix.a.begin()
+        matrix.a.rows("select pgbaton.create_queue(%s)", queue)
+        assert matrix.a.refusal("prepare transaction 'cell'") == refusal
+    matrix.b.rows("rollback prepared 'cell'")

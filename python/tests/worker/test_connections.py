@@ -416,11 +416,10 @@ def test_a_dropped_queue_does_not_stop_the_others(
 
 
 @pytest.mark.parametrize("create_queues", [False, True])
-def test_a_poll_notices_a_drop_that_woke_no_worker(dsn, client, caplog, monkeypatch, create_queues):
-    monkeypatch.setattr(timing, "QUEUE_CHECK", 0.5)
+def test_a_poll_notices_a_drop_that_woke_no_worker(dsn, client, caplog, create_queues):
     caplog.set_level(logging.INFO, "pgbaton")
     client.create_queue("other")
-    worker = Worker(dsn, poll_every=timedelta(seconds=0.2), create_queues=create_queues)
+    worker = Worker(dsn, poll_every=NEVER, create_queues=create_queues)
     worker.handler("mail")(lambda job: None)
     worker.handler("other")(lambda job: None)
     with psycopg.connect(dsn) as dropping, psycopg.connect(dsn, autocommit=True) as conn:
@@ -430,6 +429,21 @@ def test_a_poll_notices_a_drop_that_woke_no_worker(dsn, client, caplog, monkeypa
             dropping.commit()
             line = "created queue other" if create_queues else "is waiting for queue other"
             wait_until(lambda: line in caplog.text)
+
+
+@pytest.mark.parametrize("others", [[], ["mail"]])
+def test_a_new_queue_wakes_the_worker_that_waits_for_it(dsn, client, caplog, monkeypatch, others):
+    monkeypatch.setattr(timing, "QUEUE_SUSPENSION", NEVER.total_seconds())
+    worker = Worker(dsn, poll_every=NEVER)
+    for queue in (*others, "later"):
+        worker.handler(queue)(lambda job: None)
+    with psycopg.connect(dsn, autocommit=True) as conn, running(worker):
+        for times in (1, 2):
+            wait_until(lambda n=times: caplog.text.count("is waiting for queue later") == n)
+            wait_until(lambda: idle_workers(conn))
+            client.create_queue("later")
+            wait_for_state(client, client.enqueue_job("later"), "completed")
+            client.drop_queue("later")
 
 
 @pytest.mark.parametrize("ties", [5, 13])

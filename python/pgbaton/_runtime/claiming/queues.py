@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import suppress
 from math import inf
 
 import psycopg
 
+from pgbaton._client.protocol import Subscription
 from pgbaton._runtime import timing
 from pgbaton._runtime.handlers.batch import jobs_per_slot
 from pgbaton._runtime.jobs.run import Handler
@@ -26,17 +27,26 @@ TENANT_PAGES, TENANT_PAGE = 10, 1000
 
 
 class Queues:
-    """When a claim raises, each of its queues is tried alone; those that fail are suspended."""
+    """When a claim raises, each of its queues is tried alone; those that fail are suspended.
+
+    A missing queue is not: claims skip it, and the server wakes the consumer when it is created.
+    """
 
     def __init__(self, context: Context, names: list[str]) -> None:
         self.names = names
         self.errors: dict[str, Exception] = {}
+        self.missing: set[str] = set()
+        """Only the general claim says whether they still are."""
         self._context = context
         self._retry_at: dict[str, float] = {}
         self._has_claimed = False
 
     @property
     def healthy(self) -> list[str]:
+        return [name for name in self.wanted if name not in self.missing]
+
+    @property
+    def wanted(self) -> list[str]:
         return [name for name in self.names if name not in self._retry_at]
 
     @property
@@ -77,13 +87,19 @@ class Queues:
             for name in sorted(set(self.names) - known):
                 await self._create(name)
 
-    async def note_claim(self, names: list[str], errors: Mapping[str, psycopg.Error]) -> None:
+    async def note_claim(
+        self, names: list[str], asked: Sequence[Subscription], errors: Mapping[str, psycopg.Error]
+    ) -> None:
         self._has_claimed = True
         for name in names:
             if name in errors:
-                await self._suspend(name, errors[name])
-            elif self._retry_at.pop(name, None) is not None:
-                self._context.wake.set()  # the claim did not cover the others
+                await self._note_failure(name, errors[name])
+            elif name in self._retry_at or (
+                name in self.missing and any(queue == name for queue, _ in asked)
+            ):
+                self.missing.discard(name)
+                if self._retry_at.pop(name, None) is not None:
+                    self._context.wake.set()  # the claim did not cover the others
                 if self.errors.pop(name, None) is not None:
                     with suppress(psycopg.Error):
                         await self.load()
@@ -101,7 +117,7 @@ class Queues:
             refused.update(names)
             if refused == set(self._context.handlers.queues):
                 raise error
-        await self._suspend(names[0], error)
+        await self._note_failure(names[0], error)
 
     async def _list_bounds(self, name: str, handler: Handler) -> dict[str, float]:
         """The longest list that each setting allows."""
@@ -142,17 +158,26 @@ class Queues:
             await self._context.database.client.create_queue(name)
         self._context.log.worker(logging.INFO, "queue made", f"created queue {name}")
 
-    async def _suspend(self, name: str, error: Exception) -> None:
+    async def _note_failure(self, name: str, error: Exception) -> None:
         context = self._context
+        was_suspended = self._retry_at.pop(name, None) is not None
+        if name in self.missing and isinstance(error, UnknownQueue) and not was_suspended:
+            return
+        self.missing.discard(name)
         context.wake.set()
         if isinstance(error, UnknownQueue) and context.settings.create_queues:
             try:
-                return await self._create(name)
+                await self._create(name)
+                self.errors.pop(name, None)
+                return
             except psycopg.Error as refusal:
                 error = refusal
         is_new = type(self.errors.get(name)) is not type(error)
         self.errors[name] = error
-        self._retry_at[name] = time.monotonic() + timing.QUEUE_SUSPENSION
+        if isinstance(error, UnknownQueue):
+            self.missing.add(name)
+        else:
+            self._retry_at[name] = time.monotonic() + timing.QUEUE_SUSPENSION
         if is_new and not isinstance(error, UnknownQueue):
             message = f"is temporarily skipping queue {name}: {describe(error)}"
             context.log.worker(logging.ERROR, "queue error", message)

@@ -33,7 +33,7 @@ DELAY = 4  # seconds; less than the time to any full check
 
 # Functions that make no job claimable, or whose way stands elsewhere.
 NEVER = {
-    "makes nothing claimable": """create_queue create_fifo_queue pause_key pause_queue
+    "makes nothing claimable": """pause_key pause_queue
         subscribe unsubscribe create_schedule drop_schedule pause_schedule kv_delete start_jobs
         report_progress extend_leases worker_heartbeat spark_begin spark_stage spark_abort
         spark_inbox_row spark_progress queue_progress worker_last_seen isolate_jobs isolated_jobs
@@ -47,6 +47,7 @@ NEVER = {
     "what it makes due or takes back, a sleeper's own look does as well: by the clock, below":
         "run_maintenance recover_stale_jobs",
     "another role's queues: test_a_grant_wakes": "grant_queue revoke_queue",
+    "a matrix of their own, in test_new_queues.py": "create_queue create_fifo_queue",
     "test_dropping_a_queue_wakes": "drop_queue",
     "leases only: test_a_shorter_lease_wakes": "update_queue",
     "it enqueues as run_schedule does, which is tried": "declare_schedule",
