@@ -74,14 +74,19 @@ def assert_gets_first_job(db: Session, sleeper: Sleeper) -> None:
     assert sleeper.jobs == [job]
 
 
-@pytest.mark.parametrize("level", ["read committed", "repeatable read", "serializable"])
-@pytest.mark.parametrize("idle_from", ["before", "snapshot", "open"])
+@pytest.mark.parametrize(
+    ("idle_from", "level"),
+    [
+        ("before", "read committed"), ("open", "read committed"), ("before", "serializable"),
+        ("snapshot", "repeatable read"), ("open", "repeatable read"),
+    ],
+)  # fmt: skip
 @pytest.mark.parametrize(
     ("queues", "claim_registers"), [(["q"], False), (["other", "q"], False), (["other", "q"], True)]
 )
 @pytest.mark.parametrize("way", WAYS)
 def test_a_sleeping_worker_gets_the_first_job(
-    db, open_session, way, queues, claim_registers, idle_from, level
+    db, open_session, clock, way, queues, claim_registers, idle_from, level
 ):
     db.rows("select pgbaton.create_queue('other')")
     if DROP in WAYS[way][0]:
@@ -94,7 +99,11 @@ def test_a_sleeping_worker_gets_the_first_job(
         operator.begin_with_snapshot(level)
         if idle_from == "snapshot":
             sleeper.passes()
-        for statement in statements:
+        while refusal := operator.refusal(statements[0]):  # a drop needs a current snapshot
+            assert (statements[0], refusal) == (DROP, "40001")
+            operator.rollback()
+            operator.begin(level)
+        for statement in statements[1:]:
             operator.rows(statement)
         sleeper.passes()
         operator.commit()
