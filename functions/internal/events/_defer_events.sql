@@ -28,6 +28,10 @@ begin
             when not pgbaton._try_promotion_lock(r.queue_id, r.singleton_key) then (
                 select l.xmax from pgbaton.baton_lock as l
                 where l.queue_id = r.queue_id and l.singleton_key = r.singleton_key
+                    -- With a producer's share, xmax is a multixact id, which must not be taken for a transaction's.
+                    and mxid_age(l.xmax) not between 1 and mxid_age(
+                        (select c.relminmxid from pg_class as c where c.oid = l.tableoid)
+                    )
             )
         end, v_next_xid + 1000000000) as locker
     ), blocked as materialized (

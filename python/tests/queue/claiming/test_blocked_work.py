@@ -155,3 +155,32 @@ def test_an_open_cancellation_hides_at_most_its_span(db, open_session, sound, en
         del jobs[100]
     assert sorted([*during, *db.claim("q", 200)]) == jobs
     sound()
+
+
+def test_a_shared_baton_lock_is_not_taken_for_an_unrelated_transaction(db, open_session, sound):
+    """The lock of a producer and a claim has a multixact id. Here it equals a transaction's."""
+    db.rows("select pgbaton.create_fifo_queue('q')")
+    keys = [f"k {n}" for n in range(20)]
+    db.begin("repeatable read")
+    jobs = db.enqueue_batch("q", 20, keys)
+    db.commit()
+    producer, decider, stranger = open_session(), open_session(), open_session()
+    for session in (stranger, producer, decider):
+        session.begin()
+    xid = stranger.one("select pg_current_xact_id()::text")
+    producer.enqueue_batch("q", 20, keys)
+    decider.rows("select from pgbaton.baton_lock for no key update")
+    original = db.one("select pg_get_functiondef('pgbaton._full_xid'::regproc)")
+    db.rows(
+        "create or replace function pgbaton._full_xid(short xid, next_xid bigint) returns bigint"
+        f" language sql as 'select {xid} where short is not null'"
+    )
+    try:
+        assert db.claim("q") == {}
+    finally:
+        db.conn.execute(original.encode())
+    decider.commit()
+    producer.commit()
+    assert sorted(db.claim("q", 20)) == jobs
+    stranger.rollback()
+    sound()
