@@ -60,6 +60,8 @@ def add_backlog(conn, policy):
         )
 
     conn.execute("select pgbaton.create_queue(%s, %s, max_attempts => 1)", [policy, policy])
+    if policy == "standard":
+        conn.execute("select pgbaton.set_fifo_mode('standard', false)")
     enqueue("ended", 40)
     world.fail(conn, policy, 40, 20)
     enqueue("delayed", run_at="2030-04-01")

@@ -227,6 +227,7 @@ def test_another_pause_is_refused(pause):
 
 def test_a_pause_for_a_job_from_before_tenants_is_warned_of(dsn, client, caplog):
     client.create_queue("older")
+    client.set_tenant_mode("older", False)
     client.enqueue_job("older", tenant="acme")
     client.set_tenant_mode("older")
     worker = Worker(dsn)
