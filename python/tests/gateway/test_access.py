@@ -92,16 +92,18 @@ def test_grants_narrow_a_caller_to_its_queues(
         assert narrow.ask("PUT", path, json={"maxRunning": 1}).status_code == may_set
 
 
-def test_a_caller_cannot_use_another_callers_lease_token(
+def test_only_a_caller_that_may_work_can_use_the_id_of_a_delivery(
     guarded: Served, client: Client, roles: dict[str, str]
 ) -> None:
-    """By id alone a caller acknowledges what it got itself."""
     name = f"fifo{uuid.uuid4().hex[:8]}"
     client.create_fifo_queue(name)
     client.enqueue_job(name, singleton_key="k")
     got = guarded.of("shop").get(f"/{name}/api/queue/poll")["message"]["id"]
     ack = f"/{name}/api/queue/ack"
-    assert guarded.of("narrow").status("POST", ack, json={"id": got}) == 409
+    proof = f"{got}-{client.first_deliveries(name, [int(got)])[0].lease_token}"
+    for caller in ("till", "eye"):
+        for message_id in (got, proof):
+            assert guarded.of(caller).status("POST", ack, json={"id": message_id}) == 403
     assert guarded.of("shop").post(ack, {"id": got}) == {"ok": True}
 
 

@@ -65,9 +65,11 @@ class Shell:
         waits = []
         for attempt in range(1, retries + 2):
             polled = self(f"curl {B}/keyval/api/queue/poll")
-            assert polled["message"]["id"] == message_id
+            received = polled["message"]["id"]
+            assert received.partition("-")[0] == message_id
+            assert (received == message_id) == (attempt == 1)
             assert polled["message"]["attempts"] == attempt
-            assert self(command, ID=message_id) == {"ok": True}
+            assert self(command, ID=received) == {"ok": True}
             if attempt <= retries:
                 waits.append(self.wait(message_id) or 0)
                 self.make_due(message_id)
@@ -225,8 +227,10 @@ def test_worker_queue(curl: Shell, gateway: Served) -> None:
         assert next(found) == {"id": said["id"], "value": value, "attempts": 1}
         assert curl(NACK, ID=said["id"]) == {"ok": True}
         assert 0 < (curl.wait(said["id"]) or 0) <= 2
-        assert next(found) == {"id": said["id"], "value": value, "attempts": 2}
-        assert curl(ACK, ID=said["id"]) == {"ok": True}
+        again = next(found)
+        assert again == {"id": again["id"], "value": value, "attempts": 2}
+        assert again["id"].startswith(f"{said['id']}-")
+        assert curl(ACK, ID=again["id"]) == {"ok": True}
     assert curl(STATS)["total"] == 0
 
 
@@ -250,7 +254,7 @@ def test_message_locking(curl: Shell, client: Client, gateway_dsn: str) -> None:
     with psycopg.connect(gateway_dsn, autocommit=True) as conn:
         expire_lease(conn, job.id)
     again = curl(POLL)["message"]
-    assert (again["id"], again["attempts"]) == (said["id"], 2)
+    assert (again["id"].partition("-")[0], again["attempts"]) == (said["id"], 2)
 
 
 def test_dead_letters(curl: Shell, client: Client) -> None:
