@@ -46,6 +46,17 @@ def ignore_stops() -> None:
         signal.signal(number, signal.SIG_IGN)
 
 
+def _command() -> list[str]:
+    # Not sys.argv, which a child of multiprocessing takes from its parent.
+    return sys.orig_argv[-len(sys.argv) :] or [""]
+
+
+def is_service() -> bool:
+    """Whether this process was started for a command of ours that runs until it is stopped."""
+    program, *words = _command()
+    return _is_service(program, words)
+
+
 def _is_service(program: str, words: list[str]) -> bool:
     """Whether the command runs until it is stopped."""
     match words:
@@ -77,8 +88,7 @@ def guard_stop_signals() -> None:
     """
     if not is_main_thread():
         return
-    # Not sys.argv, which a child of multiprocessing takes from its parent.
-    program, *words = sys.orig_argv[-len(sys.argv) :] or [""]
+    program, *words = _command()
     pid, *children = os.environ.get(RESTARTED, "").split() or [""]
     is_restarted = pid == str(os.getpid())
     if is_restarted or _is_service(program, words):

@@ -85,6 +85,10 @@ class WorkerInternals:
         """Replaces the argument `capacity`. Queues with a capacity of their own keep it."""
         self._worker._settings = replace(self.settings, capacity=capacity)
 
+    def own_process(self) -> None:
+        """Says that the process exists only for this worker, which may therefore end it."""
+        self._worker._settings = replace(self.settings, owns_process=True)
+
     def customize(
         self,
         coding: Callable[[Coding], Coding],

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 import os
 import pickle
@@ -18,7 +17,7 @@ from typing import Any, TypeVar
 
 from pgbaton._connection.policy import Dsn, check_dsn
 from pgbaton._leftovers import ArgumentCheck, Code, leftover_checks
-from pgbaton._runtime.handlers.application import woken_by_signals
+from pgbaton._runtime.handlers.application import run_loop, woken_by_signals
 from pgbaton._runtime.handlers.batch import BatchFunction
 from pgbaton._runtime.handlers.coding import Coding, Decode
 from pgbaton._runtime.handlers.hooks import (
@@ -31,7 +30,7 @@ from pgbaton._runtime.handlers.routing import Handlers
 from pgbaton._runtime.jobs.run import Handler, RunningJob, current_job
 from pgbaton._runtime.outcomes import Cancelled, Fail, Retry, Rules, Snooze, check_rules
 from pgbaton._runtime.retry_after import RetryAfter
-from pgbaton._runtime.settings import Counts, DefaultInt, Settings
+from pgbaton._runtime.settings import SHUTDOWN_TIMEOUT, Counts, DefaultInt, Settings
 from pgbaton._runtime.supervisor import Supervisor
 from pgbaton._runtime.system.memory import resident_memory
 from pgbaton._serde.arguments import (
@@ -50,7 +49,7 @@ from pgbaton._serde.arguments import (
 )
 from pgbaton._serde.codec import Encode, check_coder
 from pgbaton._util.greenlets import is_patched
-from pgbaton._util.signals import handling_stops
+from pgbaton._util.signals import handling_stops, is_main_thread
 from pgbaton.schedules import add_timer
 from pgbaton.tasks import Task, can_be_found
 
@@ -97,7 +96,7 @@ class Worker:
         listen_dsn (str): a direct connection to the server, for listening; default dsn.
         poll_every (timedelta): how often to poll without a notification; default 30 seconds, 1
             second when it does not listen.
-        shutdown_timeout (timedelta): how long handlers may keep running after a stop; default 30
+        shutdown_timeout (timedelta): how long handlers may keep running after a stop; default 20
             seconds.
         maintenance (bool): call run_maintenance every minute; default true.
         call_timeout (timedelta): how long a call may take before it is aborted and retried, unless
@@ -141,7 +140,7 @@ class Worker:
         listen: bool = True,
         listen_dsn: Dsn | None = None,
         poll_every: timedelta | None = None,
-        shutdown_timeout: timedelta = timedelta(seconds=30),
+        shutdown_timeout: timedelta = SHUTDOWN_TIMEOUT,
         maintenance: bool = True,
         call_timeout: timedelta = timedelta(minutes=5),
         keep_stacks: bool = True,
@@ -216,12 +215,13 @@ class Worker:
         self._supervisor: Supervisor | None = None  # while it runs
         self._has_run = False
         self._needs_restart = False
+        self._has_async_stragglers = False
         self._early_stops: list[bool] = []  # before the first run
         self._switch = threading.RLock()  # reentrant, for signal handlers
 
     @property
     def needs_restart(self) -> bool:
-        """Whether the last run ended because of max_jobs or max_memory, and was not a burst."""
+        """Whether the last run ended for max_jobs, max_memory or a stuck handler; not a burst."""
         return self._needs_restart
 
     def handler(
@@ -247,7 +247,7 @@ class Worker:
             process (bool): run it in another process, which may crash or be killed alone. The
                 function must be module-level, not local. Default false.
             timeout (timedelta): how long it may run; default unlimited. Then it is interrupted; a
-                thread cannot be: its lease is not extended any more.
+                thread cannot be, and keeps its job until it or the process ends.
             memory_limit (int): bytes of address space of its process; default unlimited.
             rules (Mapping): what exceptions mean, by type: a Fail, Retry or Snooze, or a function
                 that returns one for the exception, or None for the behaviour without rules. The
@@ -525,10 +525,10 @@ class Worker:
 
         async def run() -> Counts:
             with woken_by_signals():
-                return await self._run(dsn, burst, health, requests)
+                return await self._run(dsn, burst, health, requests, is_main_thread())
 
         with handling_stops(stop):
-            counts = asyncio.run(run())
+            counts = run_loop(run(), lambda: self._has_async_stragglers)
         if requests:
             self._needs_restart = False
         return counts
@@ -559,10 +559,10 @@ class Worker:
             RuntimeError: the process of a handler imports the program that calls this, or gevent
                 has patched threading.
         """
-        return await self._run(dsn, burst, health, [])
+        return await self._run(dsn, burst, health, [], False)
 
     async def _run(
-        self, dsn: Dsn | None, burst: bool, health: str | None, requests: list[None]
+        self, dsn: Dsn | None, burst: bool, health: str | None, requests: list[None], is_main: bool
     ) -> Counts:
         _check_dsns(dsn=dsn)
         _check_words(health=health)
@@ -571,6 +571,7 @@ class Worker:
         _check_threads()
         self._check_fork()
         settings = self._settings_of_run(dsn or self._dsn or "", burst)
+        settings = replace(settings, is_embedded=not (is_main or settings.owns_process))
         code = Code(
             self._handlers, self._checks, self._coding, lambda: supervisor.consumers[0].context
         )
@@ -591,13 +592,15 @@ class Worker:
             with self._switch:
                 self._supervisor = None
                 self._needs_restart = supervisor.needs_restart
+                self._has_async_stragglers = supervisor.has_async_handlers
 
     def stop(self, now: bool = False) -> None:
         """Stops a running worker, from any thread: it stops claiming and lets handlers finish.
 
         Jobs that have not started, and jobs still running after shutdown_timeout, are released
-        without using an attempt. Called before the first run, for example while its thread is still
-        starting, it makes that run end immediately. After a run it does nothing.
+        without using an attempt. A handler that cannot be interrupted keeps its job until it or the
+        process ends. Called before the first run, for example while its thread is still starting,
+        it makes that run end immediately. After a run it does nothing.
 
         Args:
             now (bool): without waiting for handlers; default false.

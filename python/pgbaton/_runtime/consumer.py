@@ -18,6 +18,8 @@ from pgbaton._runtime.claiming.subscriptions import Subscriptions
 from pgbaton._runtime.claiming.waiter import Waiter
 from pgbaton._runtime.execution.executor import Executor
 from pgbaton._runtime.execution.pace import Pace
+from pgbaton._runtime.execution.stragglers import Stragglers
+from pgbaton._runtime.handlers.threads import Threads
 from pgbaton._runtime.reporting.failures import FailureHooks, LeaseFailures
 from pgbaton._runtime.reporting.reporter import Reporter
 from pgbaton._runtime.shared.context import Context
@@ -42,7 +44,11 @@ class Consumer:
         self.heartbeat = Heartbeat(context, handled)
         self.lease_failures = LeaseFailures(context, queues, self.failure_hooks)
         self._fetching: asyncio.Task[None] | None = None
+        self._beating: asyncio.Task[None] | None = None
         self._may_be_listed = False
+        self.stragglers = Stragglers(context, self.executor.pool, self.reporter)
+        self.has_stragglers = False
+        """Whether `shut_down` has left handlers running, and `see_out` and `close` are due."""
 
     @property
     def health(self) -> Health:
@@ -79,7 +85,7 @@ class Consumer:
             self.heartbeat.claimed.set,
         )
         self._fetching = context.spawn(fetcher.serve())
-        context.spawn(self.heartbeat.serve())
+        self._beating = context.spawn(self.heartbeat.serve())
         context.spawn(self.lease_failures.serve())
         message = (
             f"started on {', '.join(self.queues.names)} with capacity {context.settings.capacity}"
@@ -94,17 +100,34 @@ class Consumer:
                 context.log.worker(logging.INFO, "stopping", message)
                 await self._drain(self._fetching)
         finally:
-            await self._close()
+            await (self._leave() if self.has_stragglers else self.close())
+
+    async def see_out(self, process_ends: asyncio.Event) -> None:
+        """Holds the stragglers' jobs until their handlers have ended, or the process does."""
+        context = self.context
+        assert self._fetching is not None
+        reporting = context.spawn(self.stragglers.report_until_ended(self._fetching))
+        ending = context.spawn(process_ends.wait())
+        await asyncio.wait([reporting, ending], return_when=asyncio.FIRST_COMPLETED)
+        if not reporting.done():
+            handing_back = context.spawn(self.stragglers.hand_back())
+            await asyncio.wait([handing_back, reporting], timeout=timing.GRACE)
+        elif hooks := self.failure_hooks.running:
+            finishing = context.spawn(asyncio.wait(hooks, timeout=timing.GRACE))
+            await asyncio.wait([finishing, ending], return_when=asyncio.FIRST_COMPLETED)
 
     async def _drain(self, fetching: asyncio.Task[None]) -> None:
-        """Lets handlers end, then interrupts them, then releases what is left."""
+        """Lets handlers end, then interrupts them. Those that run on are stragglers."""
         context, lifecycle = self.context, self.context.lifecycle
         now = context.spawn(lifecycle.stopping_now.wait())
         await asyncio.wait(
-            [now, fetching], timeout=lifecycle.grace_period, return_when=asyncio.FIRST_COMPLETED
+            [now, fetching], timeout=lifecycle.grace_period(), return_when=asyncio.FIRST_COMPLETED
         )
-        for step in (self.executor.interrupt, self.executor.abandon):
-            step()
+        self.executor.interrupt()
+        await asyncio.wait([fetching], timeout=timing.GRACE)
+        self.executor.abandon()
+        self.has_stragglers = bool(self.stragglers.slots)
+        if not self.has_stragglers:
             await asyncio.wait([fetching], timeout=timing.GRACE)
         if fetching.done() and self.reporter.pending:  # the fetcher broke
             sending = context.spawn(self.reporter.send_alone(self.reporter.take()))
@@ -112,7 +135,24 @@ class Consumer:
         await asyncio.wait([context.spawn(self.lease_failures.finish())], timeout=timing.GRACE)
         await self.failure_hooks.finish()
 
-    async def _close(self) -> None:
+    async def _leave(self) -> None:
+        """Closes all that stragglers do not need. The worker's name is then free for a new run."""
+        context = self.context
+        for slot in self.stragglers.slots:
+            message = "keeps its lease and its key until its handler or this process ends"
+            context.log.job(logging.WARNING, "still running", slot.runs[0].job, message)
+        assert self._beating is not None
+        self._beating.cancel()
+        self.executor.pool.close()
+        threads, context.threads = context.threads, Threads(context.app.hooks.at_thread_end)
+        threads.close()
+        if context.app.hooks.at_thread_end:
+            await threads.ended(timing.GRACE)
+        self._may_be_listed = False
+        leaving = [context.spawn(self._unregister()), context.spawn(self.waiter.listener.close())]
+        await asyncio.wait(leaving, timeout=timing.GRACE)
+
+    async def close(self) -> None:
         context = self.context
         self.renewer.close()
         for task in context.tasks:

@@ -9,6 +9,8 @@ from pgbaton._client.calls import JsonbLoader
 from pgbaton._connection.policy import Dsn
 from pgbaton._serde.arguments import Interval
 
+SHUTDOWN_TIMEOUT = timedelta(seconds=20)
+
 
 class DefaultInt(int):
     """A setting that the user did not give."""
@@ -38,6 +40,10 @@ class Settings:
     max_hung_threads: int | None
     claim_ahead: int
     burst: bool = False
+    is_embedded: bool = True
+    """Whether the process has other work, so that nothing would restart a run that ends."""
+    owns_process: bool = False
+    """Whether pgbaton started the process for this worker, and may end it by force."""
     jsonb_loader: type[JsonbLoader] = JsonbLoader
     retry_unstorable: bool = True
     """Whether a job runs again if the server refuses its result."""

@@ -9,10 +9,12 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import logging
+import os
 from collections import Counter
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from threading import Thread
 from typing import Any
 
@@ -28,6 +30,8 @@ from pgbaton._runtime.handlers.routing import Handlers
 from pgbaton._runtime.settings import Counts, Settings
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.lifecycle import Lifecycle
+from pgbaton._runtime.system import process_end
+from pgbaton._runtime.system.output import flush_output
 
 
 class Supervisor:
@@ -46,6 +50,11 @@ class Supervisor:
     @property
     def needs_restart(self) -> bool:
         return self.lifecycle.at_bound.is_set() and not (self._is_stopped or self._settings.burst)
+
+    @property
+    def has_async_handlers(self) -> bool:
+        """Whether handlers are running in the application's loop."""
+        return self._app.has_tasks
 
     def stop(self, now: bool) -> None:
         """Requests a stop. Safe from any thread."""
@@ -82,7 +91,7 @@ class Supervisor:
             raise
         finally:
             if self._life is not None:
-                await self._life.end(self.lifecycle.grace_period)
+                await self._life.end(self.lifecycle.grace_period(timing.LIFESPAN_MARGIN))
 
     async def _check(self) -> Health:
         """Asks the control thread, so a probe gets no answer if either loop is stuck."""
@@ -101,13 +110,15 @@ class Supervisor:
     def _control(self, result: Future[Counts]) -> None:
         try:
             with asyncio.Runner(loop_factory=lambda: self.loop) as runner:
-                counts = runner.run(self._serve())
+                runner.run(self._serve(result))
+            if not result.done():
+                self._conclude(result)
         except BaseException as error:
+            if result.done():
+                raise
             result.set_exception(error)
-        else:
-            result.set_result(counts)
 
-    async def _serve(self) -> Counts:
+    async def _serve(self, result: Future[Counts]) -> None:
         self.consumers = self._make_consumers()
         self.loop.set_exception_handler(self._on_loop_error)
         starting = self.consumers[0].context.spawn(self._start())
@@ -118,14 +129,52 @@ class Supervisor:
         # Cancelled again at once, it would leave its call running on the server.
         await asyncio.wait([starting], timeout=timing.GRACE)
         await asyncio.gather(*(consumer.shut_down() for consumer in self.consumers))
-        counts: Counter[str] = Counter()
         for consumer in self.consumers:
             if self._settings.burst and consumer.queues.errors:
                 consumer.context.fail(next(iter(consumer.queues.errors.values())))
+        if consumers := [consumer for consumer in self.consumers if consumer.has_stragglers]:
+            await self._outlast_run(consumers, result)
+
+    def _conclude(self, result: Future[Counts]) -> None:
+        counts: Counter[str] = Counter()
+        for consumer in self.consumers:
             if consumer.context.error is not None:
-                raise consumer.context.error
+                result.set_exception(consumer.context.error)
+                return
             counts += consumer.reporter.counts
-        return Counts(**counts)
+        result.set_result(Counts(**counts))
+
+    async def _outlast_run(self, consumers: list[Consumer], result: Future[Counts]) -> None:
+        """Lets the run return, and stays while its handlers run and the process lives."""
+        process_ends, is_forced = asyncio.Event(), False
+
+        def force() -> None:
+            nonlocal is_forced
+            message = "ends its process by force, since a handler still runs"
+            consumers[0].context.log.worker(logging.ERROR, "forced exit", message)
+            flush_output()
+            is_forced = True
+            process_ends.set()
+
+        with process_end.watching(partial(post, self.loop, process_ends.set)):
+            self._conclude(result)
+            timer = self.loop.call_later(self._seconds_to_exit(), force)
+            if not self._settings.owns_process:
+                timer.cancel()
+            await asyncio.gather(*(consumer.see_out(process_ends) for consumer in consumers))
+            timer.cancel()
+            if is_forced:
+                os._exit(1)
+        await asyncio.gather(*(consumer.close() for consumer in consumers))
+
+    def _seconds_to_exit(self) -> float:
+        """The process may never end by itself: a handler can block the loop, or the exit."""
+        margin = timing.EXIT_MARGIN
+        if self.needs_restart:
+            margin += timing.RESTART_THREAD_TIMEOUT + timing.RESTART_EXIT_TIMEOUT
+        if self.lifecycle.stopping_now.is_set():
+            return min(margin, self.lifecycle.seconds_left(margin))
+        return self.lifecycle.seconds_left(margin)
 
     async def _start(self) -> None:
         first = self.consumers[0].context

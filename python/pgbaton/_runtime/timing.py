@@ -63,8 +63,9 @@ DEFAULT_RETRY_AFTER = 30.0
 """A Snooze waits this long for a header that says nothing: half the usual window of a rate."""
 STACK_TIMEOUT = 0.2
 """A handler process is killed this long after its timeout, if it has not died writing its stack."""
-BLOCKED_KEY_LIMIT = 300.0
-"""A worker counts as dead once a hung handler has held up a key this long: only a restart helps."""
+STUCK_AFTER = 300.0
+"""A handler is stuck this long after its timeout, or once it has lost its lease and held up a key
+this long: only a restart helps. Other jobs get as long again to finish before that restart."""
 
 # Recurring calls
 
@@ -107,6 +108,13 @@ PROBE_TIMEOUT = 5.0
 
 GRACE = 2.0
 """For each step of a shutdown, so that no stuck handler or call keeps the worker from ending."""
+LIFESPAN_MARGIN = 5.0
+"""The lifespan may end this long after shutdown_timeout, since handlers can use all of that."""
+EXIT_MARGIN = 8.0
+"""This long after shutdown_timeout, a command ends its process by force if a handler still runs.
+With the default that is within the 30 seconds of Kubernetes and Heroku."""
+LAST_LEASE = 0.5
+"""What an ending process leaves of the lease of a handler that exceeded its timeout."""
 LATE_RESTART = 5.0
 """A job that delays a restart for this long is logged, since nothing is claimed meanwhile."""
 MEMORY_POLL = 0.1

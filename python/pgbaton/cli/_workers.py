@@ -26,6 +26,7 @@ from pgbaton._connection.dsn import resolve
 from pgbaton._connection.policy import retry_delays
 from pgbaton._connection.transient import is_conflict, is_transient
 from pgbaton._runtime.system.restart import restart, run_reloading
+from pgbaton._startup import is_service
 from pgbaton._util.text import printable, sentence
 from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
 from pgbaton.cli._figures import stats
@@ -117,6 +118,8 @@ def run(
     from pgbaton._worker_internals import WorkerInternals  # other commands need no event loop
 
     inside = WorkerInternals(found)
+    if is_service():
+        inside.own_process()
     if queue:
         try:
             inside.keep_only(queue)

@@ -1,6 +1,7 @@
 """The tasks of `process` and what the driver learns from them. These tests need no JVM."""
 
 import os
+import sys
 import threading
 from contextlib import ExitStack, closing
 from datetime import UTC, datetime, timedelta
@@ -144,10 +145,11 @@ def test_a_job_that_crashed_waits_for_a_new_worker(call, client):
 def test_a_hung_thread_is_reported_while_the_task_runs(call, client, caplog):
     def hang(job):
         if job.attempt == 1:
+            sys.modules["pgbaton._runtime.timing"].STUCK_AFTER = 3  # in the worker's process
             threading.Event().wait()
 
     job = client.enqueue_job("q")
-    running = call(hang, timedelta(seconds=0.5), lease=timedelta(seconds=4))
+    running = call(hang, timedelta(seconds=0.5))
     until(lambda: running.step() and logged(caplog, f"job {job} in queue 'q': the handler exc"))
     running.finish()
     [cause] = running.monitor.failures.causes

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections import deque
 from dataclasses import fields
-from datetime import UTC, datetime
 from random import Random
 
 import pytest
@@ -20,7 +18,6 @@ from pgbaton._runtime.decisions.claim_loop import (
     next_step,
     while_full,
 )
-from pgbaton._runtime.jobs.slots import Slot
 
 CALLS = {Action.EXCHANGE, Action.REPORT_THEN_PROBE, Action.FILL_LIST}
 Steps = list[tuple[Situation, Step]]
@@ -98,19 +95,3 @@ def test_while_jobs_wait_for_a_slot(change: dict[str, int], decision: WhileFull)
 def test_the_wait_after_a_claim(change: dict[str, float], decision: AfterClaim) -> None:
     facts = {"wait": 0.2, "is_busy": False, "empty_claims": 0, "expected_for": 0, "may_sleep": True}
     assert after_claim(**facts | change) is decision
-
-
-@pytest.mark.parametrize(
-    ("events", "lease"),
-    [
-        ("time_out time_out", "lapsing"),
-        ("expire expire", "expired"),
-        ("time_out expire time_out", "lapsed"),
-        ("expire time_out expire", "lapsed"),
-    ],
-)
-def test_a_lease_forgets_neither_timeout_nor_expiry(events: str, lease: str) -> None:
-    slot = Slot(deque(), ("key",), True, datetime(2030, 1, 1, tzinfo=UTC))
-    for event in events.split():
-        getattr(slot, event)()
-    assert slot.lease == lease

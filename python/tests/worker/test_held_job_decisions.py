@@ -9,9 +9,7 @@ import pytest
 
 from pgbaton._client.leases import RenewalSchedule
 from pgbaton._runtime.decisions.held_jobs import (
-    Renewal,
     after_waiting,
-    at_renewal,
     in_key_batch,
     local_deadline,
     refusal,
@@ -65,13 +63,6 @@ def test_a_job_that_was_claimed_ahead(now, may_start, turn):
 def test_the_rest_of_a_key_batch(now, may_claim, is_over_memory, turn):
     slot = slot_with(start_by=5)
     assert in_key_batch(slot, now, may_claim=may_claim, is_over_memory=is_over_memory) == turn
-
-
-def test_a_lease_is_renewed_until_its_outcome_is_reported():
-    assert at_renewal(slot_with(run_with())) is Renewal.RENEW
-    assert at_renewal(slot_with(unreported={run_with()})) is Renewal.RENEW
-    assert at_renewal(slot_with(run_with(), lease="lapsing")) is Renewal.LET_LAPSE
-    assert at_renewal(slot_with()) is Renewal.FORGET
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -78,19 +78,6 @@ def test_a_lease_outlasts_the_handler(
     assert client.get_job(job_id).attempt == 1
 
 
-def test_a_thread_that_never_ends_is_given_up_after_its_timeout(
-    dsn: str, client: Client, gate: Gate, caplog: pytest.LogCaptureFixture
-) -> None:
-    client.create_queue("short", lease=2 * SECOND, max_attempts=1)
-    worker = Worker(dsn, shutdown_timeout=timedelta(0))
-    worker.handler("short", timeout=SECOND / 2)(gate)
-    job_id = client.enqueue_job("short")
-    with running(worker), caplog.at_level(logging.WARNING, "pgbaton.worker"):
-        wait_until(lambda: client.run_maintenance() and client.get_job(job_id).state == "failed")
-    assert "exceeded its timeout of 0:00:00.5" in caplog.text
-    assert client.get_job(job_id).attempt == 1
-
-
 def test_expired_leases_are_forgotten(dsn: str, client: Client) -> None:
     """Also when no job runs so long that its lease has to be extended."""
     worker = Worker(dsn, batch_size=1)

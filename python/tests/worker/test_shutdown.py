@@ -133,7 +133,7 @@ def test_jobs_that_outlast_shutdown_are_released_without_an_attempt(
     assert process.end() == 0
     assert process.has_said(f"interrupted {ids[1]}")
     assert process.has_logged(
-        f"job {ids[0]} of queue mail is released while its handler is still running"
+        f"job {ids[0]} of queue mail is released, since its handler ends with the process"
     )
     for job in map(client.get_job, ids):
         assert (job.state, job.attempt, job.error_message) == ("retry", 0, None)

@@ -118,11 +118,14 @@ def test_hung_threads_are_replaced_up_to_a_bound(dsn, client, monkeypatch):
 
 
 def test_a_key_that_a_hung_thread_blocks_fails_liveness(dsn, client, monkeypatch):
-    monkeypatch.setattr("pgbaton._runtime.timing.BLOCKED_KEY_LIMIT", 0)
-    worker, release = Worker(dsn, lease=SECOND), threading.Event()
-    worker.handler("orders", timeout=SECOND / 2)(lambda job: release.wait(PATIENCE))
+    monkeypatch.setattr("pgbaton._runtime.timing.STUCK_AFTER", 0)
+    worker, release = Worker(dsn), threading.Event()
+    begun = threading.Event()
+    worker.handler("orders")(lambda job: begun.set() or release.wait(PATIENCE))
     client.enqueue_job("orders", singleton_key="a")
     with running(worker):
+        assert begun.wait(PATIENCE)
+        client.mark_worker_unresponsive(worker.worker_id)
         wait_until(lambda: probes(worker)[0] == 503)
         release.set()
 

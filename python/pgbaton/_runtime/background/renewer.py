@@ -15,7 +15,7 @@ import psycopg
 from pgbaton._client.leases import RenewalSchedule, renewal_delay
 from pgbaton._connection.waiting import wait_for_event
 from pgbaton._runtime import timing
-from pgbaton._runtime.decisions.held_jobs import Renewal, at_renewal, local_deadline
+from pgbaton._runtime.decisions.held_jobs import local_deadline
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.jobs.slots import Slot
 from pgbaton._runtime.shared.context import Context
@@ -91,13 +91,7 @@ class Renewer:
 
     async def _renew(self, lease: Lease) -> None:
         deadline = local_deadline(lease.since, lease.seconds)
-        slots, lease.slots = lease.slots, []
-        for slot in slots:
-            match at_renewal(slot):
-                case Renewal.RENEW:
-                    lease.slots.append(slot)
-                case Renewal.LET_LAPSE:
-                    self._loop.call_at(deadline, self._expire, slot)
+        lease.slots = [slot for slot in lease.slots if slot.runs or slot.unreported]
         if lease.slots and await self._extend_before(lease, deadline):
             for slot in lease.slots:
                 if slot.runs and slot.runs[0].is_lost:

@@ -1,12 +1,11 @@
-"""Whether a claimed job starts or goes back, and whether its lease is renewed.
+"""Whether a claimed job starts or goes back, and when its lease counts as expired.
 
 A job that has waited passes `after_waiting` or `in_key_batch`, and each job `refusal`.
-`Executor` and `HandlerPool` act on these, and `Renewer` on `at_renewal`.
+`Executor` and `HandlerPool` act on these.
 """
 
 from __future__ import annotations
 
-from enum import Enum, auto
 from typing import Literal
 
 from pgbaton._runtime.jobs.run import Run
@@ -46,21 +45,6 @@ def outcome_without_call(run: Run) -> Outcome | None:
     if isinstance(run.job.payload, UnreadableJson):  # a retry would not help
         return Failed(str(run.job.payload), is_permanent=True)
     return None
-
-
-class Renewal(Enum):
-    RENEW = auto()
-    LET_LAPSE = auto()
-    """The handler exceeded its timeout. The server recovers the job, even if it never ends."""
-    FORGET = auto()
-    """All outcomes are reported."""
-
-
-def at_renewal(slot: Slot) -> Renewal:
-    """For each slot of a claim, when `RenewalSchedule` says that its lease is due."""
-    if not (slot.runs or slot.unreported):
-        return Renewal.FORGET
-    return Renewal.LET_LAPSE if slot.is_overdue else Renewal.RENEW
 
 
 def local_deadline(since: float, seconds: float) -> float:

@@ -316,7 +316,7 @@ class Executor:
             self._on_ended(ended)
             return
         for one in ended:
-            one.slot.lease = "held"  # the trial has a timeout of its own
+            one.slot.is_overdue = one.slot.is_stuck = False  # the trial has a timeout of its own
             self._slots.hung.discard(one.slot)
             if one.run.timer is not None:
                 one.run.timer.cancel()
@@ -335,10 +335,29 @@ class Executor:
     def _time_out(self, slot: Slot, run: Run) -> None:
         if run.state != "ended" and not self.handover.withdraw(slot):
             message = f"exceeded its timeout of {run.handler.timeout}: {run.effect_of_cancel}"
-            slot.time_out()
+            slot.is_overdue = True
             run.cancel("timeout")
             run.in_context(self._log.job, logging.WARNING, "timeout", run.job, message)
             self.expect_end(slot)
+            run.timer = self._loop.call_later(timing.STUCK_AFTER, self._note_stuck, slot, run)
+
+    def _note_stuck(self, slot: Slot, run: Run) -> None:
+        """Only the end of the process stops the handler, so only that may free its job."""
+        if run.state == "ended" or not slot.runs:
+            return
+        slot.is_stuck, settings = True, self._context.settings
+        message = f"still runs {timing.STUCK_AFTER:.0f} s after its timeout"
+        if settings.is_embedded or settings.burst or self._stopping.is_set():
+            message += (
+                ". It keeps its lease and its key until its handler or this process ends: restart"
+                " the process"
+            )
+        else:
+            message += ", so the worker restarts to free it"
+            self._context.lifecycle.retire("has a stuck handler")
+            self._loop.call_later(timing.STUCK_AFTER, self._context.lifecycle.stop)
+        run.in_context(self._log.job, logging.ERROR, "stuck", run.job, message, run.stack)
+        self._context.wake.set()
 
     def expect_end(self, slot: Slot) -> None:
         """Starts the grace period after an attempt is over. A handler that outlasts it is hung."""
@@ -368,16 +387,15 @@ class Executor:
             run.cancel("shutdown")
 
     def abandon(self) -> None:
-        """Releases the jobs whose handlers could not be interrupted."""
+        """Frees all slots but those whose handlers still run and hold a lease."""
         self.pool.collect()
         for slot in list(self._on_trial):
             self._end_trial(slot, False)
         for slot in list(self._slots.occupied):
             if not slot.is_given_up:
-                run = slot.runs[0]
-                message = "is released while its handler is still running"
-                self._log.job(logging.WARNING, "abandoned", run.job, message)
-                self._reporter.add(slot, run, Released())
+                if slot.runs[0].state in ("started", "ended"):  # the pool brings its outcome
+                    continue
+                self._reporter.add(slot, slot.runs[0], Released())
             slot.lose()
             self._slots.vacate(slot)
         self._context.wake.set()

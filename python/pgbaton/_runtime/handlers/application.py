@@ -8,6 +8,7 @@ import signal
 import socket
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from threading import Thread
 from typing import Any, TypeVar
 
 from pgbaton._runtime.handlers.hooks import Hooks
@@ -52,6 +53,19 @@ class Application:
             work.close()
             raise
         return await asyncio.wrap_future(future)
+
+
+def run_loop(work: Coroutine[Any, Any, T], has_stragglers: Callable[[], bool]) -> T:
+    """Like `asyncio.run`, which would wait for a handler that ignores its cancellation."""
+    runner = asyncio.Runner()
+    try:
+        return runner.run(work)
+    finally:
+        if has_stragglers():
+            asyncio.set_event_loop(None)
+            Thread(target=runner.close, name="pgbaton-loop", daemon=True).start()
+        else:
+            runner.close()
 
 
 @contextmanager

@@ -21,6 +21,7 @@ from types import TracebackType
 from typing import Any, TypeAlias
 
 from pgbaton._client.aio.client import AsyncClient
+from pgbaton._runtime import timing
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import Outcome
 from pgbaton._util.safe_log import SafeLog
@@ -195,7 +196,7 @@ class LifespanTask:
             if late:
                 log.warning("lifespan shutdown took longer than %.0f s: interrupted", seconds)
                 self._task.cancel()
-                await asyncio.wait(late, timeout=seconds)
+                await asyncio.wait(late, timeout=timing.GRACE)
         if self._task.done() and not self._task.cancelled() and self._state.done():
             self._task.result()
 

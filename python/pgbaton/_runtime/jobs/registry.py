@@ -37,9 +37,6 @@ class Registry:
             if slot.claimed_at < other.claimed_at:
                 return False
             other.lose()
-            if other.is_overdue and not slot.is_exclusive:  # no order to keep: retry the job
-                self._slots[slot.identity] = slot
-                return True
             other.blocks_since = other.blocks_since or time.monotonic()
             return False
 

@@ -265,7 +265,7 @@ class Run:
     stack: str = ""
     """Where the handler was at its timeout."""
     timer: TimerHandle | None = None
-    """Fires at the handler's timeout."""
+    """Fires at the handler's timeout, and then when it counts as stuck."""
 
     # Only for batch handlers
     rest_started: bool = False

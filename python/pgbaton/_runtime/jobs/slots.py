@@ -7,18 +7,10 @@ from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Literal
 
 from pgbaton._runtime import timing
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.settings import Settings
-
-LeaseState = Literal[
-    "held",  # it is being renewed
-    "expired",  # no renewal succeeded before its local deadline
-    "lapsing",  # the handler exceeded its timeout, so it is no longer renewed
-    "lapsed",  # both the timeout and the local deadline have passed
-]
 
 
 @dataclass(eq=False, slots=True)
@@ -33,8 +25,12 @@ class Slot:
     claimed_at: datetime
     unreported: set[Run] = field(default_factory=set)
     """Finished runs that are not reported yet."""
-    lease: LeaseState = "held"
-    """Only the control thread changes it."""
+    is_expired: bool = False
+    """No renewal succeeded before its local deadline."""
+    is_overdue: bool = False
+    """Its handler exceeded its timeout. Its lease is still renewed."""
+    is_stuck: bool = False
+    """Its handler still runs STUCK_AFTER past its timeout."""
     blocks_since: float | None = None
     """When another claim of its identity was first turned away."""
     start_by: float = 0.0
@@ -43,20 +39,12 @@ class Slot:
     """When its handler was called; None while it waits."""
 
     @property
-    def is_overdue(self) -> bool:
-        """Whether its handler exceeded its timeout."""
-        return self.lease in ("lapsing", "lapsed")
-
-    @property
     def is_given_up(self) -> bool:
         """Whether the server may have given its job to another worker."""
-        return self.lease in ("expired", "lapsed") or self.runs[0].is_lost
-
-    def time_out(self) -> None:
-        self.lease = "lapsing" if self.lease in ("held", "lapsing") else "lapsed"
+        return self.is_expired or self.runs[0].is_lost
 
     def expire(self) -> None:
-        self.lease = "lapsed" if self.is_overdue else "expired"
+        self.is_expired = True
         for run in reversed(self.runs):
             run.cancel("expired")
 
@@ -100,14 +88,19 @@ class Slots:
 
     @property
     def is_live(self) -> bool:
-        long_ago = time.monotonic() - timing.BLOCKED_KEY_LIMIT
+        long_ago = time.monotonic() - timing.STUCK_AFTER
         return self._hung_count <= self._max_hung and not any(
-            slot.blocks_since is not None and slot.blocks_since < long_ago for slot in self.hung
+            slot.is_stuck or (slot.blocks_since is not None and slot.blocks_since < long_ago)
+            for slot in self.hung
         )
 
     def awaited(self) -> Iterator[Slot]:
         """The slots whose outcome is worth waiting for."""
-        return (slot for slot in self.occupied if not (slot in self.hung and slot.is_given_up))
+        return (
+            slot
+            for slot in self.occupied
+            if not (slot in self.hung and (slot.is_stuck or slot.is_given_up))
+        )
 
     def runs(self) -> Iterator[Run]:
         return (run for slot in self.occupied for run in slot.runs)

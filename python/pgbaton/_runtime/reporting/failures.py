@@ -57,7 +57,7 @@ class FailureHooks:
         """Waits for the hooks for the grace period; at the end of a burst, while they get on."""
         lifecycle = self._context.lifecycle
         while self.running:
-            done, _ = await asyncio.wait(self.running, timeout=lifecycle.grace_period)
+            done, _ = await asyncio.wait(self.running, timeout=lifecycle.grace_period())
             self.running -= done
             if not (done and self._context.settings.burst) or lifecycle.stopping_now.is_set():
                 break

@@ -30,7 +30,7 @@ class Lifecycle:
         """Queues whose first claim failed with a configuration error."""
         self._settings = settings
         self._log = EventLog(settings.worker_id)
-        self._is_asked = False
+        self._asked_at: float | None = None
         self._is_retired = False
         self._has_claimed = False
         self._jobs_left = settings.max_jobs
@@ -40,11 +40,21 @@ class Lifecycle:
         self._is_peak_logged = False
         self._log_peaks_from = 0.0
 
-    @property
-    def grace_period(self) -> float:
-        """Seconds that the application's code gets to finish."""
+    def grace_period(self, margin: float = 0.0) -> float:
+        """Seconds that the application's code gets to finish.
+
+        All steps after a request share one shutdown_timeout and the margin, since the process
+        manager's clock runs from that request.
+        """
+        if self.stopping_now.is_set():
+            return timing.GRACE
         seconds = self._settings.shutdown_timeout.total_seconds()
-        return timing.GRACE if self.stopping_now.is_set() else max(timing.GRACE, seconds)
+        return max(timing.GRACE, min(seconds, self.seconds_left(margin)))
+
+    def seconds_left(self, margin: float) -> float:
+        """Until shutdown_timeout and the margin have passed since the request, or else from now."""
+        used = 0.0 if self._asked_at is None else time.monotonic() - self._asked_at
+        return self._settings.shutdown_timeout.total_seconds() + margin - used
 
     @property
     def may_claim(self) -> bool:
@@ -60,9 +70,10 @@ class Lifecycle:
 
     def request_stop(self, now: bool) -> None:
         """The second request does not wait for handlers."""
-        if now or self._is_asked:
+        if now or self._asked_at is not None:
             self.stopping_now.set()
-        self._is_asked = True
+        if self._asked_at is None:
+            self._asked_at = time.monotonic()
         self.stop()
 
     def stop(self) -> None:

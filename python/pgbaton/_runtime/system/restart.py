@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from pgbaton._runtime import timing
+from pgbaton._runtime.system import process_end
 from pgbaton._runtime.system.output import flush_files
 from pgbaton._startup import RESTARTED, ignore_stops, original_directory, original_environment
 from pgbaton._util.extras import extra
@@ -61,12 +62,14 @@ def restart() -> NoReturn:
 
 def finalize(thread_timeout: float) -> None:
     """The steps of the interpreter's exit, for which Python has no public call."""
+    process_end.disarm()
     if is_main_thread():
         with _interrupted_every(thread_timeout):
             threading._shutdown()  # type: ignore[attr-defined]
     with _interrupted_every(timing.RESTART_EXIT_TIMEOUT):
         atexit._run_exitfuncs()
         flush_files()
+    process_end.announce()
 
 
 @contextmanager

@@ -10,8 +10,10 @@ import psycopg
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
 from pgbaton._runtime.system.restart import restart, run_reloading
+from pgbaton._startup import is_service
 from pgbaton._util.extras import MissingExtra
 from pgbaton._util.text import printable, sentence
+from pgbaton._worker_internals import WorkerInternals
 from pgbaton.django._connections import migrate_command, what_to_run
 from pgbaton.django._worker import backend_of, make_worker, warn_of_ignored_settings
 from pgbaton.errors import IncompatibleServer, UnknownQueue
@@ -30,7 +32,7 @@ DURATIONS = {
     "lease": "duration of a lease; default the queue's",
     "poll_every": "polling interval",
     "call_timeout": "time limit for the worker's database calls",
-    "shutdown_timeout": "how long tasks may keep running at shutdown; default 30",
+    "shutdown_timeout": "how long tasks may keep running at shutdown; default 20",
 }
 SWITCHES = {
     "listen": "wake up on notifications",
@@ -75,7 +77,7 @@ class Command(BaseCommand):
             parser.add_argument(_flag(name), type=float, metavar="SECONDS", help=text)
         for name, text in SWITCHES.items():
             parser.add_argument(_flag(name), action=BooleanOptionalAction, help=text)
-        parser.set_defaults(capacity=_Default(10), shutdown_timeout=_Default(30))
+        parser.set_defaults(capacity=_Default(10), shutdown_timeout=_Default(20))
         parser.add_argument("--reload", action="store_true", help="restart when the code changes")
         parser.add_argument(
             "--burst",
@@ -93,6 +95,8 @@ class Command(BaseCommand):
             worker = make_worker(options["backend"], options["queue"], **_worker_options(options))
         except (MissingExtra, OverflowError, TypeError, ValueError) as error:
             raise CommandError(str(error)) from error
+        if is_service():  # call_command runs in the process of another program
+            WorkerInternals(worker).own_process()
         using = backend_of(options["backend"]).database
         warn_of_ignored_settings(worker, using)
         self.stdout.write(f"worker {worker.worker_id} runs", ending="\n")

@@ -27,6 +27,7 @@ from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.logs.forwarder import LogForwarder
 from pgbaton._runtime.outcomes import Fail, Released, cleaned, message_of
 from pgbaton._runtime.supervisor import Supervisor
+from pgbaton._runtime.system import process_end
 from pgbaton._runtime.system.memory import resident_memory
 from pgbaton._runtime.system.output import buffer_by_line, flush_files, flush_output
 from pgbaton._runtime.system.restart import finalize
@@ -120,6 +121,7 @@ class Child:
         self._meter.flush()
         self._send_additions()
         self._send_notices()
+        process_end.announce()  # if a handler still runs, the process ends right after this
         self._send(replace(self._failure or ended, end_error=self._end_error))
         if self._is_at_limit or not REGISTRY.is_empty:
             return False
@@ -178,6 +180,7 @@ class Child:
             dsn, self._assignment.worker_id, self._assignment.isolated_jobs, caller
         )
         self._worker = worker
+        WorkerInternals(worker).own_process()
         WorkerInternals(worker).hooks.on_outcome.append(self._meter.note)
         if spec.is_for_rows:
             worker.around(self._meter.around)
@@ -192,6 +195,7 @@ class Child:
         )
         self._server.start()
         counts = await worker.run_async()
+        self._timeouts.note_end()
         self.jobs += sum(astuple(counts))
         jobs, memory = (spec.worker_options.get(name) or inf for name in ("max_jobs", "max_memory"))
         self._is_at_limit = self.jobs >= jobs or resident_memory() > memory
@@ -259,7 +263,7 @@ class Child:
         is_idle = all(each.context.slots.is_idle for each in run.consumers)
         self._activity = "idle" if is_idle and outcomes == self._outcomes else "busy"
         self._outcomes = outcomes
-        self._timeouts.look_at(slot for each in run.consumers for slot in each.context.slots.hung)
+        self._timeouts.look_at([slot for each in run.consumers for slot in each.context.slots.hung])
 
     def _send_notices(self) -> None:
         with self._sending:

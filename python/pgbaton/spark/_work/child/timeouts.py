@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 
 from pgbaton._runtime.jobs.run import Run, RunningJob
 from pgbaton._runtime.jobs.slots import Slot
@@ -15,6 +15,7 @@ class Timeouts:
     def __init__(self, tell: Callable[[Notice], None]) -> None:
         self._tell = tell
         self._has_warned = False
+        self._hung: list[Slot] = []
         self._lost: set[Slot] = set()
 
     def around(self, job: RunningJob) -> Iterator[None]:
@@ -23,16 +24,25 @@ class Timeouts:
         if job._run.cancel_reason == "timeout" and not job._run.has_seen_cancel:
             self._warn(job._run)
 
-    def look_at(self, hung: Iterable[Slot]) -> None:
+    def look_at(self, hung: list[Slot]) -> None:
         """In the control thread."""
-        for slot in hung:
-            if not slot.is_overdue or slot in self._lost:
-                continue
-            self._warn(run := slot.runs[0])
-            # The server itself records the loss of a last attempt.
-            if slot.lease == "lapsed" and run.job.attempt != run.job.max_attempts:
-                self._lost.add(slot)
-                self._tell(Notice("lost attempt", _message(run), run.job.queue, run.job.id))
+        self._hung = [slot for slot in hung if slot.is_overdue]
+        for slot in self._hung:
+            self._warn(slot.runs[0])
+            if slot.is_expired:
+                self._lose(slot)
+
+    def note_end(self) -> None:
+        """Handlers that still run end with the process."""
+        for slot in self._hung:
+            self._lose(slot)
+
+    def _lose(self, slot: Slot) -> None:
+        run = next(iter(slot.runs.copy()), None)
+        # The server itself records the loss of a last attempt.
+        if run and slot not in self._lost and run.job.attempt != run.job.max_attempts:
+            self._lost.add(slot)
+            self._tell(Notice("lost attempt", _message(run), run.job.queue, run.job.id))
 
     def _warn(self, run: Run) -> None:
         if not self._has_warned:

@@ -35,7 +35,7 @@ URGENT_WATCH_SECONDS = 0.2
 RESTART_SECONDS = 30.0
 """For this long after a crash, it is named as the reason why ready jobs wait."""
 TIMEOUT_ADVICE = (
-    "A thread cannot be stopped: the job completes if the handler returns before the lease expires,"
+    "A thread cannot be stopped: the job completes if the handler returns within five minutes,"
     " and loses the attempt otherwise. Give its calls a timeout of their own, or use `async def`"
 )
 NO_TYPE_ADVICE = (
