@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import timedelta
@@ -17,6 +18,7 @@ from pgbaton import RunningJob, Worker
 from pgbaton._runtime import timing
 
 timing.GRACE, timing.EXIT_MARGIN, timing.HUNG_AFTER, timing.STUCK_AFTER = 1.0, 5.0, 0.1, 1.0
+timing.RESTART_THREAD_TIMEOUT = timing.RESTART_EXIT_TIMEOUT = 2.0
 worker = Worker(os.environ["PGBATON_DSN"], shutdown_timeout=timedelta(0))
 
 
@@ -45,7 +47,7 @@ async def coroutine(job: RunningJob) -> None:
 
 
 async def blocking(job: RunningJob) -> None:
-    thread(job)
+    time.sleep(3600 if is_first(job) else 0)
 
 
 for function in (thread, pool, coroutine, blocking):

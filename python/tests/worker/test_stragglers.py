@@ -161,16 +161,19 @@ def test_a_stopped_process_ends_and_releases_the_job(client, start, host, job_ty
     assert (job.state, job.attempt) == ("retry", 0)
 
 
-@pytest.mark.parametrize("job_type", ["timed thread", "timed coroutine"])
+@pytest.mark.parametrize("job_type", ["timed thread", "timed coroutine", "timed pool"])
 def test_a_stuck_handler_restarts_the_command_and_loses_its_attempt(client, start, job_type):
     process, job_id = start("command", job_type)
     wait_for_state(client, job_id, "completed")
     assert (client.get_job(job_id).attempt, process.poll()) == (2, None)
 
 
-def test_a_stuck_handler_ends_the_run_of_a_script(client, start):
-    process, job_id = start("script", "timed thread", max_attempts=1)
-    assert process.wait(PATIENCE) == 3
+@pytest.mark.parametrize(
+    ("host", "job_type", "code"), [("script", "timed thread", 3), ("command", "timed blocking", 1)]
+)
+def test_a_stuck_handler_ends_a_process_that_cannot_restart(client, start, host, job_type, code):
+    process, job_id = start(host, job_type, max_attempts=1)
+    assert process.wait(PATIENCE) == code
     wait_until(lambda: client.run_maintenance() and client.get_job(job_id).state == "failed")
 
 
