@@ -30,7 +30,7 @@ from pgbaton._runtime.handlers.routing import Handlers
 from pgbaton._runtime.jobs.run import Handler, RunningJob, current_job
 from pgbaton._runtime.outcomes import Cancelled, Fail, Retry, Rules, Snooze, check_rules
 from pgbaton._runtime.retry_after import RetryAfter
-from pgbaton._runtime.settings import SHUTDOWN_TIMEOUT, Counts, DefaultInt, Settings
+from pgbaton._runtime.settings import Counts, DefaultInt, Settings
 from pgbaton._runtime.supervisor import Supervisor
 from pgbaton._runtime.system.memory import resident_memory
 from pgbaton._serde.arguments import (
@@ -140,7 +140,7 @@ class Worker:
         listen: bool = True,
         listen_dsn: Dsn | None = None,
         poll_every: timedelta | None = None,
-        shutdown_timeout: timedelta = SHUTDOWN_TIMEOUT,
+        shutdown_timeout: timedelta = timedelta(seconds=20),
         maintenance: bool = True,
         call_timeout: timedelta = timedelta(minutes=5),
         keep_stacks: bool = True,

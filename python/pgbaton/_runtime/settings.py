@@ -9,8 +9,6 @@ from pgbaton._client.calls import JsonbLoader
 from pgbaton._connection.policy import Dsn
 from pgbaton._serde.arguments import Interval
 
-SHUTDOWN_TIMEOUT = timedelta(seconds=20)
-
 
 class DefaultInt(int):
     """A setting that the user did not give."""

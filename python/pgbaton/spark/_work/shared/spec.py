@@ -16,7 +16,6 @@ from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.claiming.subscriptions import list_options
 from pgbaton._runtime.handlers.batch import jobs_per_slot
 from pgbaton._runtime.handlers.hooks import is_asynchronous
-from pgbaton._runtime.settings import SHUTDOWN_TIMEOUT
 from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.shared.plan import Capacities
 from pgbaton.spark._work.shared.shipping import is_importable
@@ -67,7 +66,8 @@ class WorkerSpec:
 
     @property
     def shutdown_seconds(self) -> float:
-        timeout: timedelta = self.worker_options.get("shutdown_timeout", SHUTDOWN_TIMEOUT)
+        default = inspect.signature(Worker).parameters["shutdown_timeout"].default
+        timeout: timedelta = self.worker_options.get("shutdown_timeout", default)
         return timeout.total_seconds()
 
     def list_subscriptions(self) -> Iterator[Subscription]:
