@@ -4,6 +4,7 @@ import asyncio
 import os
 import signal
 import sqlite3
+import sys
 import threading
 from contextlib import closing
 from datetime import timedelta
@@ -114,11 +115,12 @@ def test_a_hung_handler_costs_the_other_jobs_no_attempt(call, client, is_bound):
 
     def look_up(job):
         if job.payload == "hangs" and job.attempt == 1:
+            sys.modules["pgbaton._runtime.timing"].STUCK_AFTER = 3  # in the worker's process
             threading.Event().wait()
         job.state.execute("select 1")
 
     jobs = client.enqueue_batch("q", ["hangs", "fine", "fine"])
-    options = {"lifespan": connect, "capacity": 1, "lease": timedelta(seconds=4)}
+    options = {"lifespan": connect, "capacity": 1}
     running = call(look_up, timedelta(seconds=1), **options)
     until(lambda: not running.step() and not client.queue_progress(["q"]))
     assert [client.get_job(job).attempt for job in jobs] == [2, 1, 1]
