@@ -117,6 +117,7 @@ def test_hung_threads_are_replaced_up_to_a_bound(dsn, client, monkeypatch):
         wait_until(lambda: probes(worker) == [200, 200])
 
 
+@pytest.mark.usefixtures("early_renewals")
 def test_a_key_that_a_hung_thread_blocks_fails_liveness(dsn, client, monkeypatch):
     monkeypatch.setattr("pgbaton._runtime.timing.STUCK_AFTER", 0)
     worker, release = Worker(dsn), threading.Event()
