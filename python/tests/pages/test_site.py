@@ -64,7 +64,7 @@ def test_every_page_is_there(site: Path) -> None:
 
 
 def test_cautions_are_boxes(site: Path) -> None:
-    assert 'class="admonition warning"' in (site / "ordering.html").read_text("utf-8")
+    assert 'class="admonition warning"' in (site / "worker.html").read_text("utf-8")
     pages = {page.name: page.read_text("utf-8") for page in site.glob("*.html")}
     assert [name for name, text in pages.items() if "<p>[!" in text] == []
 

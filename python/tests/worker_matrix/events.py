@@ -129,7 +129,7 @@ def stall_a_declaration(case: Case, meanwhile: Callable[[], object]) -> None:
 
 
 def start_with_a_periodic_task(case: Case) -> None:
-    case.client.create_queue("exports")
+    case.client.create_fifo_queue("exports")
     case.start("first", periodic_task={"rows": 1, "seconds": 1}, maintenance=False)
     case.until("a run of the periodic task", lambda: case.log.notes("export"))
 
