@@ -28,13 +28,13 @@ public class Enqueue {
     static void one(Connection connection) throws Exception {
         try (PreparedStatement insert = connection.prepareStatement("insert into orders values (?) on conflict do nothing");
                 PreparedStatement enqueue = connection.prepareStatement(
-                    "select pgbaton.enqueue_job(?, ?::jsonb, singleton_key => ?, tags => ?,"
+                    "select pgbaton.enqueue_job(?, ?::jsonb, job_type => ?, tags => ?,"
                     + " delay => ?::interval, backoff_schedule => ?)")) {
             insert.setString(1, "order 17");
             insert.execute();
             enqueue.setString(1, "mail");
             enqueue.setString(2, "{\"to\": \"ann\", \"lines\": [\"bread\", \"wine\"]}");
-            enqueue.setString(3, "order 17");
+            enqueue.setString(3, "receipt");
             enqueue.setArray(4, connection.createArrayOf("text", new String[] {"letter", "urgent"}));
             enqueue.setString(5, "1.5 seconds");
             enqueue.setArray(6, connection.createArrayOf("interval", new String[] {"1 minute", "1 hour"}));

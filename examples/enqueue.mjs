@@ -13,12 +13,12 @@ await client.query('create table if not exists orders (name text primary key)')
 await client.query('begin')
 await client.query('insert into orders values ($1) on conflict do nothing', ['order 17'])
 const { rows: [job] } = await client.query(
-  `select pgbaton.enqueue_job($1, $2, singleton_key => $3, tags => $4, delay => $5,
+  `select pgbaton.enqueue_job($1, $2, job_type => $3, tags => $4, delay => $5,
     backoff_schedule => $6) as id`,
   [
     'mail',
     JSON.stringify({ to: 'ann', lines: ['bread', 'wine'] }), // jsonb
-    'order 17',
+    'receipt',
     ['letter', 'urgent'], // text[]
     '1.5 seconds', // interval
     ['1 minute', '1 hour'], // interval[]

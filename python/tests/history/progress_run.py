@@ -80,8 +80,7 @@ class Run:
 
     def prepare_campaign(self, campaign: Campaign) -> None:
         self.client.create_queue(CAMPAIGN, "fifo")
-        if campaign.has_tenants:
-            self.client.set_tenant_mode(CAMPAIGN)
+        self.client.set_tenant_mode(CAMPAIGN, campaign.has_tenants)
         keys = [str(n) for n in range(campaign.jobs)]
         if campaign.kind == "due":
             [at] = self.conn.execute("select pgbaton._now() + %s", [span(campaign.at)]).fetchone()

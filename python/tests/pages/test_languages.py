@@ -230,11 +230,10 @@ def test_values_of_all_kinds_are_enqueued(dsn: str, conn: Conn, language: Langua
     kind = " is a string" if language.name == "node" else ""
     assert output(language.command("Enqueue", dsn)) == [f"job 1{kind}", "4 more"]
     jobs = conn.execute(
-        "select payload, singleton_key, tags, run_at - created_at, run_at from pgbaton.jobs"
-        " order by id"
+        "select payload, job_type, tags, run_at - created_at, run_at from pgbaton.jobs order by id"
     ).fetchall()
     payload = {"to": "ann", "lines": ["bread", "wine"]}
-    assert jobs[0][:3] == (payload, "order 17", ["letter", "urgent"])
+    assert jobs[0][:3] == (payload, "receipt", ["letter", "urgent"])
     assert abs(jobs[0][3] - timedelta(seconds=1.5)) < timedelta(seconds=1)
     assert [job[0] for job in jobs[1:]] == [
         {"to": "bob"},
