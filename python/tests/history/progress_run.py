@@ -68,6 +68,8 @@ class Run:
             self.client.create_queue(
                 queue.name, queue.policy, on_exhausted=queue.on_exhausted, max_attempts=5
             )
+            if queue.policy == "standard":
+                self.client.set_fifo_mode(queue.name, False)
             if queue.has_tenants:
                 self.client.set_tenant_mode(queue.name)
             limits = options(queue.limit) if queue.limit else {}
