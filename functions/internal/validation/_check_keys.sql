@@ -22,7 +22,7 @@ begin
     limit 1;
     if found then
         perform pgbaton._check_key(queue, v_bad.key, coalesce(row_nos[v_bad.ordinal], v_bad.ordinal));
-    elsif queue.policy = 'standard' then
+    elsif queue.policy = 'standard' and array_remove(singleton_keys, null) <> '{}' then
         perform pgbaton._check_key(queue, (array_remove(singleton_keys, null))[1]);
     end if;
 end;
