@@ -179,8 +179,10 @@ from (
 left join tap.set_ups as s on c.set_up = s.name;
 
 select pgbaton.create_queue('shared');
+select pgbaton.set_fifo_mode('shared', false);
 select pgbaton.set_tenant_mode('shared');
 select pgbaton.create_queue('few');
+select pgbaton.set_fifo_mode('few', false);
 select pgbaton.set_queue_limits('few', 2);
 
 -- An idle worker's claim: the announced one if it asks for that, and the general one unless it may then sleep.
