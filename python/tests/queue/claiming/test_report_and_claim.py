@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import closing
 
 import pytest
 from cost import measure
@@ -166,12 +167,20 @@ def test_an_older_snapshot_succeeds_or_fails_as_a_whole(
     assert second
 
 
+@pytest.fixture
+def new_db(dsn, db):
+    """With a stopped clock, and without the dead rows of other tests, which shift its pages."""
+    with closing(Session(dsn, db.conn)) as session, Clock(session.conn):
+        yield session
+
+
 @pytest.mark.parametrize("size", [10, 100])
 @pytest.mark.parametrize("policy", ["standard", "fifo"])
 def test_the_combined_call_reads_no_more_for_a_batch_than_separate_calls(
-    db: Session, clock: Clock, policy: str, size: int
+    new_db: Session, policy: str, size: int
 ) -> None:
     """Blocks and rows, in one of three pairs of batches: others may have a plan made anew."""
+    db = new_db
     db.rows("select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)", policy)
     keys = [f"k{n}" for n in range(20 * size)] if policy == "fifo" else None
     db.enqueue_batch("q", 20 * size, keys)
