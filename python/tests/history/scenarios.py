@@ -180,6 +180,7 @@ def an_exclusive_job_that_runs_is_not_replaced(open_session: Open) -> None:
 def of_an_id_one_job_is_left(open_session: Open) -> None:
     db, gate, one, two = (open_session() for _ in range(4))
     db.rows("select pgbaton.create_queue('q')")
+    db.take_keys_as_labels()
     first = db.one(REPLACE)
     gate.begin()
     gate.rows("select from pgbaton.span where lo = %s for update", first)

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import event, given, note, settings
 from hypothesis import strategies as st
 from invariants import RULES
+from sessions import KEYS_AS_LABELS
 
 LIMITED = ["short", "stately", "exclusive"]  # of a key one job may be queued
 POLICIES = ["standard", "fifo", "singleton", *LIMITED]
@@ -95,6 +96,7 @@ def test_staged_rows_become_what_enqueue_job_makes(
     attempts = [uuid.uuid4() for _ in parts]
     shared.execute("select pgbaton.create_queue(%s, %s)", [staged, before])
     shared.execute("select pgbaton.create_queue(%s, %s)", [plain, after])
+    shared.execute(KEYS_AS_LABELS)
     shared.execute("select pgbaton.enqueue_job(%s, '-1', singleton_key => 'z')", [staged])
     last = 0
     # Staged in another order than they are committed in.
@@ -126,6 +128,7 @@ def test_staged_rows_become_what_enqueue_job_makes(
     if before != after:
         shared.execute("select pgbaton.drop_queue(%s, force => true)", [staged])
         shared.execute("select pgbaton.create_queue(%s, %s)", [staged, after])
+        shared.execute(KEYS_AS_LABELS)
     else:
         drained(shared, staged, before)
     commit = "select inserted from pgbaton.spark_commit(%s, %s, %s)", [run, attempts, last]

@@ -142,8 +142,10 @@ def test_an_encoding_error_names_the_value(client: Client, encoding: Client) -> 
         encoding.complete_job(7, thing)
     with pytest.raises(CodecError, match=f"the result of job 8, {named}"):
         encoding.complete_jobs([7, 8], results=[1, thing])
-    with pytest.raises(CodecError, match=f"result 2, {named}"):
+    with pytest.raises(CodecError, match=f"the result of job 8, {named}"):
         encoding.complete_jobs(iter([7, 8]), results=[1, thing])
+    with pytest.raises(CodecError, match=f"result 2, {named}"):
+        encoding.complete_jobs([7], results=[1, thing])
     assert client.queue_stats("mail")[0].total == 0
 
 

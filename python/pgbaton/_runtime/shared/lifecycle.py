@@ -30,7 +30,7 @@ class Lifecycle:
         """Queues whose first claim failed with a configuration error."""
         self._settings = settings
         self._log = EventLog(settings.worker_id)
-        self._asked_at: float | None = None
+        self._stop_began: float | None = None
         self._is_retired = False
         self._has_claimed = False
         self._jobs_left = settings.max_jobs
@@ -53,7 +53,7 @@ class Lifecycle:
 
     def seconds_left(self, margin: float) -> float:
         """Until shutdown_timeout and the margin have passed since the request, or else from now."""
-        used = 0.0 if self._asked_at is None else time.monotonic() - self._asked_at
+        used = 0.0 if self._stop_began is None else time.monotonic() - self._stop_began
         return self._settings.shutdown_timeout.total_seconds() + margin - used
 
     @property
@@ -70,10 +70,10 @@ class Lifecycle:
 
     def request_stop(self, now: bool) -> None:
         """The second request does not wait for handlers."""
-        if now or self._asked_at is not None:
+        if now or self._stop_began is not None:
             self.stopping_now.set()
-        if self._asked_at is None:
-            self._asked_at = time.monotonic()
+        if self._stop_began is None:
+            self._stop_began = time.monotonic()
         self.stop()
 
     def stop(self) -> None:

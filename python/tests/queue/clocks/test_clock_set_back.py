@@ -64,8 +64,9 @@ HARMLESS = {
     ("job", "waits_since"),
     ("sleeper", "expected_by"),
     ("sleeper", "announced_at"),
+    ("suspect_job", "wait_until"),
 }
-"""One that is ahead counts as past (test_r02_...), or bounds a debounce later than it would."""
+"""One that is ahead counts as past (test_r02_...), or ends a debounce or a drain later."""
 ONLY_SHOWN = {
     ("queue_sample", "counted_at"),
     ("queue_sample", "sampled_at"),
@@ -121,6 +122,7 @@ def ahead(db: Session, clock: Clock) -> Session:
             f"select pgbaton.{create}, lease => '1 minute', retry_delay => '1 minute',"  # type: ignore[arg-type]
             " retry_backoff => false)"
         )
+    db.take_keys_as_labels()
     db.rows("select pgbaton.create_schedule('minutely', 'mail', '* * * * *', job_type => 'cron')")
     db.rows("select pgbaton.run_maintenance()")
     return db

@@ -18,6 +18,7 @@ pytestmark = pytest.mark.slow
 )
 def test_dead_letters_retry_in_order_after_a_switch_to_blocking_fifo(db, create, change):
     db.rows(f"select pgbaton.{create}")
+    db.take_keys_as_labels()
     jobs = [db.enqueue("q", "k") for _ in range(2)]
     for job in jobs:
         db.rows("select pgbaton.fail_job(%s, 'no', %s, false)", job, db.claim("q", 1)[job])

@@ -99,6 +99,7 @@ def test_a_claim_that_skips_maintenance_misses_no_pause(db, worker, clock):
 
 def test_a_handler_pauses_a_queue_without_tenants(db, worker):
     db.rows("select pgbaton.create_fifo_queue('plain')")
+    db.rows("select pgbaton.set_tenant_mode('plain', false)")
     db.enqueue("plain", "k", job_type="job")
     call = snooze(db, "queue", "plain")
     take_snapshot(worker, "repeatable read")
