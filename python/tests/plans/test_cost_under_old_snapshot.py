@@ -58,6 +58,7 @@ FIFO = (
     " retry_delay => '0.01 s')"
 )
 STANDARD = "perform pgbaton.create_queue('q', max_attempts => null)"
+WITH_LABELS = f"{STANDARD}; perform pgbaton.set_fifo_mode('q', false)"
 TYPES = (
     "perform pgbaton.set_tenant_mode('q');"
     " perform pgbaton.enqueue_job('q', job_type => (i % 4)::text) from generate_series(1, 40) as i"
@@ -183,7 +184,7 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         1,
     ),
     "an idle worker": (f"{STANDARD}; {SHORT_LEASE}", IDLE_CYCLE, 1),
-    "announced jobs": (f"{STANDARD}; {SHORT_LEASE}", ANNOUNCED_CYCLE, 1),
+    "announced jobs": (f"{WITH_LABELS}; {SHORT_LEASE}", ANNOUNCED_CYCLE, 1),
     "announced jobs with keys": (f"{FIFO}; {SHORT_LEASE}", ANNOUNCED_CYCLE, 1),
     "announced jobs of a tenant with limits": (
         f"{FIFO}; {SHORT_LEASE};"
@@ -192,7 +193,7 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         1,
     ),
     "announced jobs of a queue with limits": (
-        f"{STANDARD}; {SHORT_LEASE}; perform pgbaton.set_queue_limits("
+        f"{WITH_LABELS}; {SHORT_LEASE}; perform pgbaton.set_queue_limits("
         "'q', max_running => 4, rate_count => 1000000, rate_interval => '1 s')",
         ANNOUNCED_CYCLE,
         1,
