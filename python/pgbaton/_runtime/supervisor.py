@@ -26,6 +26,7 @@ from pgbaton._runtime.background.timers import start_timers
 from pgbaton._runtime.consumer import Consumer
 from pgbaton._runtime.handlers.application import Application, post
 from pgbaton._runtime.handlers.hooks import Hooks, LifespanTask
+from pgbaton._runtime.handlers.offloading import track_offloading
 from pgbaton._runtime.handlers.routing import Handlers
 from pgbaton._runtime.settings import Counts, Settings
 from pgbaton._runtime.shared.context import Context
@@ -44,6 +45,7 @@ class Supervisor:
         self._settings = _with_paced_dsns(settings)
         self._handlers = handlers
         self._app = Application(hooks)
+        track_offloading(self._app.loop)
         self._life = LifespanTask(hooks.lifespan) if hooks.lifespan else None
         self._is_stopped = False
 

@@ -25,6 +25,7 @@ from django.utils.module_loading import import_string
 from pgbaton._client.switches import missing_switch
 from pgbaton._runtime.handlers.application import post
 from pgbaton._runtime.handlers.hooks import Failure
+from pgbaton._runtime.handlers.offloading import track_offloading, wait_for_offloaded
 from pgbaton._runtime.handlers.stacks import task_locator
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import Fail, Failed, Snooze, of_error
@@ -594,7 +595,8 @@ def _call_of(task: Task[..., Any], job: ClaimedJob) -> Callable[..., Any]:
         assert current is not None
         if run.locate:
             run.locate = task_locator()
-        run.interrupt = partial(post, asyncio.get_running_loop(), current.cancel)
+        track_offloading(current.get_loop())
+        run.interrupt = partial(post, current.get_loop(), current.cancel)
         try:
             job.raise_if_cancelled()  # asked to stop before there was anything to cancel
             return await task.acall(*args, **kwargs)
@@ -603,6 +605,8 @@ def _call_of(task: Task[..., Any], job: ClaimedJob) -> Callable[..., Any]:
             raise
         finally:
             run.interrupt = None
+            if run.cancel_reason:
+                await wait_for_offloaded(run)
 
     return async_to_sync(call)
 

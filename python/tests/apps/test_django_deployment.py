@@ -72,3 +72,42 @@ def test_the_timeout_of_an_async_task_stores_its_stack(shop, tmp_path, monkeypat
     with running(make_worker(timeout=timedelta(seconds=0.3))):
         wait_until(lambda: result.refresh() or ", in fetch" in str(result.errors))
     assert "ran longer" in result.errors[-1].traceback
+
+
+OFFLOADING_TASK = """
+import asyncio
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pgbaton.django.tasks import task
+
+executor, gate, effects = ThreadPoolExecutor(), threading.Event(), []
+
+def write():
+    effects.append("begun")
+    gate.wait(60)
+    effects.append("ended")
+
+@task
+async def export():
+    if effects:
+        effects.append("retry")
+    else:
+        await asyncio.get_running_loop().run_in_executor(executor, write)
+"""
+
+
+def test_an_async_task_is_retried_only_after_its_thread(shop, tmp_path, monkeypatch, caplog):
+    from pgbaton.django._worker import make_worker
+
+    monkeypatch.setattr("pgbaton._runtime.timing.HUNG_AFTER", 0.05)
+    (tmp_path / "offloading_tasks.py").write_text(OFFLOADING_TASK)
+    monkeypatch.syspath_prepend(tmp_path)
+    tasks, client = importlib.import_module("offloading_tasks"), Client(connection=shop)
+    job_id = int(tasks.export.enqueue().id)
+    with tasks.executor, running(make_worker(timeout=timedelta(seconds=0.5))):
+        wait_until(lambda: "has a hung handler" in caplog.text or "failed, attempt" in caplog.text)
+        state = client.get_job(job_id).state
+        tasks.gate.set()
+        wait_until(lambda: "failed, attempt" in caplog.text)
+    assert state == "active"
+    assert tasks.effects[:2] == ["begun", "ended"]

@@ -46,11 +46,15 @@ async def coroutine(job: RunningJob) -> None:
             await asyncio.sleep(60)
 
 
+async def offloading(job: RunningJob) -> None:
+    await asyncio.to_thread(thread, job)
+
+
 async def blocking(job: RunningJob) -> None:
     time.sleep(3600 if is_first(job) else 0)
 
 
-for function in (thread, pool, coroutine, blocking):
+for function in (thread, pool, coroutine, offloading, blocking):
     worker.handler("orders", function.__name__)(function)
     timed = f"timed {function.__name__}"
     worker.handler("orders", timed, timeout=timedelta(seconds=0.5))(function)

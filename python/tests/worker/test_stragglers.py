@@ -150,6 +150,7 @@ def test_a_thread_keeps_its_job_after_the_run(dsn, client, gate, caplog, notices
         ("command", "thread", 0),
         ("script", "coroutine", 0),
         ("command", "pool", 1),
+        ("command", "offloading", 1),
         ("command", "blocking", 1),
     ],
 )
@@ -161,7 +162,9 @@ def test_a_stopped_process_ends_and_releases_the_job(client, start, host, job_ty
     assert (job.state, job.attempt) == ("retry", 0)
 
 
-@pytest.mark.parametrize("job_type", ["timed thread", "timed coroutine", "timed pool"])
+@pytest.mark.parametrize(
+    "job_type", ["timed thread", "timed coroutine", "timed pool", "timed offloading"]
+)
 def test_a_stuck_handler_restarts_the_command_and_loses_its_attempt(client, start, job_type):
     process, job_id = start("command", job_type)
     wait_for_state(client, job_id, "completed")

@@ -22,6 +22,7 @@ from pgbaton._runtime.handlers.invoke import (
     run_sync,
     run_within,
 )
+from pgbaton._runtime.handlers.offloading import wait_for_offloaded
 from pgbaton._runtime.handlers.tracing import consumer_span
 from pgbaton._runtime.jobs.registry import REGISTRY
 from pgbaton._runtime.jobs.run import Run
@@ -165,6 +166,8 @@ class HandlerPool:
                 outcome: Outcome = Unstarted()
             else:
                 outcome = Stopped() if run.cancel_reason else await call(run, self._around)
+            if run.cancel_reason:
+                await wait_for_offloaded(run)
         except Exception as error:  # raised by a tracer
             outcome = of_error(error)
         finally:

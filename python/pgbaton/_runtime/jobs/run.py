@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from asyncio import TimerHandle, wrap_future
+from asyncio import Event, TimerHandle, wrap_future
 from collections.abc import Callable
 from contextvars import Context, ContextVar
 from dataclasses import dataclass, field, replace
@@ -250,6 +250,8 @@ class Run:
     """The context variables inside its hooks, where error trackers keep their scope."""
     locate: Callable[[], str] | None = None
     """Returns the handler's stack to another thread. Set only if it has a timeout."""
+    offloaded: tuple[Event, ...] = ()
+    """The ends of the calls in executors that its async handler was awaiting when interrupted."""
 
     # Requests to its owner
     cancel_reason: CancelReason | None = None
