@@ -6,6 +6,8 @@ import sys
 
 import pytest
 
+from pgbaton import Client
+
 pytestmark = pytest.mark.slow
 
 
@@ -48,12 +50,18 @@ def test_the_command_and_a_worker_run_in_a_limited_environment(dsn, tmp_path):
 
 
 def test_an_annotation_may_name_a_later_class():
-    """Python 3.14 evaluates annotations late by itself; before, they are quoted."""
-    hint = "Order" if sys.version_info >= (3, 14) else "'Order'"
     names = {"__name__": __name__}
     exec(  # noqa: S102
-        f"import pgbaton, typing\n@pgbaton.task('q')\ndef work(order: {hint}): ...\n"
+        "import pgbaton, typing\n@pgbaton.task('q')\ndef work(order: Order): ...\n"
         "class Order(typing.NamedTuple):\n    id: int",
         names,
     )
     assert names["work"].arguments({"order": [1]})["order"].id == 1
+
+
+def test_a_dsn_function_may_have_an_annotation_for_type_checkers(dsn):
+    def address() -> Secret:  # noqa: F821
+        return dsn
+
+    with Client(address) as client:
+        assert client.list_queues() == []

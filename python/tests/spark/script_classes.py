@@ -16,6 +16,9 @@ import pydantic
 
 import pgbaton
 
+if typing.TYPE_CHECKING:
+    from fractions import Fraction
+
 T = TypeVar("T")
 
 
@@ -82,7 +85,7 @@ class Paid(Event, kw_only=True, forbid_unknown_fields=True, dict=True):
 
 
 class Refunded(Event, rename="kebab", tag=5 * "r"):
-    refund_of: "Paid | None" = None
+    refund_of: Paid | None = None
     history: list[int] = []
 
 
@@ -128,7 +131,7 @@ class Keys(TypedDict):
 
 class Model(pydantic.BaseModel):
     name: str = pydantic.Field(alias="Name")
-    later: "Later | None" = None
+    later: Later | None = None
     color: Color = Color.RED
     _secret: int = pydantic.PrivateAttr(default=4)
 
@@ -164,6 +167,22 @@ class Private:
 
     def total(self):
         return self.__hidden + self.shown
+
+
+class Box[Item](msgspec.Struct):
+    items: list[Item]
+
+
+type Amounts = list[Decimal]
+
+
+@dataclasses.dataclass
+class Share:
+    part: Fraction | int
+
+
+def halved(number: Fraction | int) -> Fraction | float:
+    return number / 2
 
 
 Pair = collections.namedtuple("Pair", "a b", defaults=[2])
@@ -207,6 +226,9 @@ CASES = {
         [PAID | {"other": 0}],
     ),
     "generic struct": argument(Tree[Color], {"leaf": "r", "children": [{"leaf": "b"}]}),
+    "type parameters": argument(Box[Color], {"items": ["r"]}),
+    "type statement": argument(Amounts, ["1.5"]),
+    "names for type checkers": lambda: dataclasses.replace(Share(halved(1))),
     "its subclass": argument(Lines, {"leaf": ["tea"]}),
     "slotted dataclass": argument(dict[str, Slotted], {"a": {"line": ["tea"], "tags": ["b"]}}),
     "attrs": argument(Attributed, {"line": ["tea"]}, {"line": ["tea"], "size": 10}),

@@ -11,6 +11,7 @@ import inspect
 import sys
 import types
 import uuid
+from annotationlib import Format, get_annotations
 from collections.abc import Callable
 from contextlib import suppress
 from enum import Enum
@@ -70,11 +71,25 @@ def _is_slot(attribute: Any, kind: type) -> bool:
     return isinstance(attribute, types.MemberDescriptorType) and attribute.__objclass__ is kind
 
 
+def _annotations(kind: type) -> dict[str, Any]:
+    """Its own; as text if one names what is not defined."""
+    try:
+        return get_annotations(kind)
+    except NameError:
+        return get_annotations(kind, format=Format.STRING)
+
+
 def _resolve_annotations(kind: type, attributes: dict[str, Any]) -> None:
-    """msgspec's cache cannot be pickled, and the names in annotations exist only on the driver."""
+    """cloudpickle drops lazy annotations, and the names in quoted ones exist only on the driver.
+
+    msgspec's cache cannot be pickled.
+    """
     was_decoded = attributes.pop("__msgspec_cache__", None) is not None
-    has_fields = fields_of(kind) or is_typeddict(kind) or hasattr(kind, "_fields")
-    if (was_decoded or has_fields) and (own := attributes.get("__annotations__")):
+    attributes.pop("__annotations_cache__", None)
+    if not (own := _annotations(kind)):
+        return
+    attributes["__annotations__"] = own
+    if was_decoded or fields_of(kind) or is_typeddict(kind) or hasattr(kind, "_fields"):
         with suppress(AttributeError, NameError, SyntaxError, TypeError):  # nothing can decode it
             hints = get_type_hints(kind, include_extras=True)
             attributes["__annotations__"] = {name: hints[name] for name in own}
@@ -88,7 +103,7 @@ def _struct_arguments(kind: Any, attributes: dict[str, Any]) -> tuple[Any, ...]:
         fields, parameters = msgspec.structs.fields(kind), inspect.signature(kind).parameters
     except NameError as error:
         raise UnsendableClass(f"the struct {kind.__name__} ({error}): {ADVICE}") from None
-    annotated = inspect.get_annotations(kind)
+    annotated = _annotations(kind)
     own = [field for field in fields if field.name in annotated]
     defaults = {field.name: (field.default, field.default_factory) for field in own}
     config = kind.__struct_config__

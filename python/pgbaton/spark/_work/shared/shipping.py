@@ -12,12 +12,14 @@ import pickle
 import sys
 import threading
 import weakref
+from annotationlib import Format, ForwardRef, get_annotations
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from types import FunctionType
+from typing import Any, TypeAliasType
 
 import pyspark
 from pyspark import TaskContext, cloudpickle
@@ -35,7 +37,7 @@ from pgbaton.spark._work.shared.classes import (
 from pgbaton.tasks import Task, can_be_found, copy_of, find
 
 LARGE_BYTES = 2**20
-# Dataclasses compare these by identity, but cloudpickle copies them: all of them on Spark 3.5.
+# Dataclasses compare these by identity, but cloudpickle copies some.
 SENTINELS = {
     id(getattr(dataclasses, name)): name
     for name in ("MISSING", "_FIELD", "_FIELD_CLASSVAR", "_FIELD_INITVAR")
@@ -134,6 +136,11 @@ class _Pickler(cloudpickle.CloudPickler):
             return _reduce_task(value)
         if id(value) in SENTINELS:
             return getattr, (dataclasses, SENTINELS[id(value)])
+        if isinstance(value, ForwardRef):  # it holds all globals of its module
+            return ForwardRef, (value.__forward_arg__,)
+        if isinstance(value, TypeAliasType) and not _is_importable_alias(value):
+            make = partial(TypeAliasType, type_params=value.__type_params__)
+            return make, (value.__name__, value.__value__)
         if isinstance(value, Accumulator):
             self.accumulators[value.aid] = value
         elif isinstance(value, Broadcast):
@@ -141,6 +148,8 @@ class _Pickler(cloudpickle.CloudPickler):
             value._pickle_registry.clear()  # else this thread's next Spark job would ship it
             self.broadcasts[number] = value
             return lookup, (number,)
+        elif isinstance(value, FunctionType):
+            _settle_annotations(value)
         reduced = super().reducer_override(value)
         if isinstance(value, type) and reduced is not NotImplemented and len(reduced) > 2:
             if rebuild_if_incomplete(value):
@@ -149,11 +158,28 @@ class _Pickler(cloudpickle.CloudPickler):
         return reduce_constraints(value) if reduced is NotImplemented else reduced
 
 
+def _settle_annotations(function: FunctionType) -> None:
+    """cloudpickle evaluates them, but they may name what only a type checker imports."""
+    try:
+        _ = function.__annotations__
+    except NameError:
+        function.__annotations__ = get_annotations(function, format=Format.STRING)
+
+
 def is_importable(task: Task[..., Any]) -> bool:
     """Whether cloudpickle would send a function in the task's place by name."""
+    return can_be_found(task) and not _is_sent_by_value(task.function.__module__)
+
+
+def _is_importable_alias(alias: TypeAliasType) -> bool:
+    module = alias.__module__ or "__main__"
+    found = getattr(sys.modules.get(module), alias.__name__, None)
+    return found is alias and not _is_sent_by_value(module)
+
+
+def _is_sent_by_value(module: str) -> bool:
     by_value = ("__main__", *cloudpickle.cloudpickle.list_registry_pickle_by_value())
-    module = f"{task.function.__module__}."
-    return can_be_found(task) and not any(module.startswith(f"{name}.") for name in by_value)
+    return any(f"{module}.".startswith(f"{name}.") for name in by_value)
 
 
 def _reduce_task(task: Task[..., Any]) -> Any:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import timedelta
@@ -170,8 +171,8 @@ def check_option_names(function: Callable[..., Any], options: Mapping[str, Any])
 def _refusal(function: Callable[..., Any], *arguments: object) -> str | None:
     """Why the function does not take these arguments. A decorator may supply others."""
     try:
-        signature = inspect.signature(function, follow_wrapped=False)
-    except (NameError, TypeError, ValueError):  # it has none that can be read
+        signature = inspect.signature(function, follow_wrapped=False, annotation_format=Format.FORWARDREF)
+    except (TypeError, ValueError):  # it has none that can be read
         return None
     try:
         signature.bind(*arguments)
