@@ -7,7 +7,7 @@
 # The gateway listens beyond loopback only with tokens (docs/http.md): serve --host 0.0.0.0 --tokens /tokens.toml
 #
 # This file is checked (hadolint and a test), not built: our tests have no container engine.
-FROM python:3.13-slim-bookworm
+FROM python:3.15-slim
 
 COPY dist/*.whl /tmp/
 # What it needs is bounded by the wheel.

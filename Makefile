@@ -120,7 +120,7 @@ test-spark: $(VENV)/.dev $(VENV)/.demo $(if $(findstring not proof,$(SPARK_TESTS
 	@$(call timed,test-spark,$(PYTEST) python/tests/spark -m "$(SPARK_TESTS)" \
 		-n $(SPARK_PROCESSES) $(if $(findstring not proof,$(SPARK_TESTS)),$(SAMPLE)) --junitxml=build/junit-spark.xml)
 
-OLDER_PYSPARKS := 3.5.10 4.0.5 4.1.4 4.2.1
+OLDER_PYSPARKS := 4.0.6 4.1.4 4.2.1
 # These versions use deprecated modules, and leave the sockets of collect() to the garbage collector.
 OLDER_WARNINGS := -W ignore::DeprecationWarning -W ignore::ResourceWarning
 # Runs the short suite and the tests of $(2) with PySpark $(1) ahead of the installed one.
@@ -129,10 +129,10 @@ on_pyspark = PYTHONPATH=$(CURDIR)/$(VENV)/pyspark-$(1) $(PYTEST) python/tests/sp
 EXECUTOR_KILLS := python/tests/spark/test_exactly_once.py python/tests/spark/test_row_types.py \
 	-k "test_versions or test_row_types or executor_killed"
 
-test-spark-oldest: $(VENV)/.dev $(VENV)/.demo $(VENV)/pyspark-$(firstword $(OLDER_PYSPARKS)) ### the short Spark suite on PySpark 3.5
+test-spark-oldest: $(VENV)/.dev $(VENV)/.demo $(VENV)/pyspark-$(firstword $(OLDER_PYSPARKS)) ### the short Spark suite on PySpark 4.0
 	@$(call timed,test-spark-oldest,$(call on_pyspark,$(firstword $(OLDER_PYSPARKS)),$(OLDEST_FLAGS)))
 
-test-spark-versions: $(VENV)/.dev $(VENV)/.demo $(OLDER_PYSPARKS:%=$(VENV)/pyspark-%) ### the same, with executor kills, on five versions
+test-spark-versions: $(VENV)/.dev $(VENV)/.demo $(OLDER_PYSPARKS:%=$(VENV)/pyspark-%) ### the same, with executor kills, on every supported version
 	$(foreach version,$(OLDER_PYSPARKS) installed,$(call on_pyspark,$(version),$(EXECUTOR_KILLS)) &&) true
 
 check: ## everything CI runs; a test that cannot run here fails

@@ -32,7 +32,6 @@ WHEEL_VERSIONS = {16: "16.15.0", 17: "17.11.0"}
 DEBIAN_PACKAGES = {
     "curl": "curl",
     "javac": "default-jdk-headless",
-    "npm": "npm",
     "pgbouncer": "pgbouncer",
     "promtool": "prometheus",
     "valgrind": "valgrind",
@@ -209,13 +208,15 @@ def tools() -> None:
                 unpack_tool(tool)
     except debian.DownloadError as error:
         say(str(error))
-    for spec, names in ((OPENJDK, ("java", "javac")), ("nodejs=22", ("node", "npm"))):
+    for spec, names in ((OPENJDK, ("java", "javac")), ("nodejs=26", ("node", "npm"))):
         if not all(map(shutil.which, names)):
             prefix = embedded.programs_home() / spec.partition("=")[0]
             conda_install(spec, prefix.name)
             if (prefix / embedded.COMPLETE).exists():
                 for name in names:
                     write_launcher(prefix / "bin" / name)
+    if not shutil.which("npm") and not (BUILD / "bin" / "npm").exists():
+        say("some tests need Node.js 26")
     if missing := missing_tools():
         say(f"some tests need more programs: run apt-get install {' '.join(missing)} as root")
 

@@ -100,7 +100,7 @@ $(SPARK): PROOF_PROCESSES = $(SPARK_PROCESSES)
 $(SPARK): proof-spark-%: $(PROOF_NEEDS) $(VENV)/.demo $(LONG_SPARK_NEEDS)
 	@$(pytest_part) python/tests/spark
 
-proof-oldest-spark: $(VENV)/.dev $(VENV)/.demo oldest-pyspark ### the short Spark suite on PySpark 3.5
+proof-oldest-spark: $(VENV)/.dev $(VENV)/.demo oldest-pyspark ### the short Spark suite on PySpark 4.0
 	@$(part) env $(call on_pyspark,$(firstword $(OLDER_PYSPARKS))) --junitxml=$(results)/junit.xml
 
 proof-coverage: profiler $(VENV)/.dev build pgtap ### statement coverage

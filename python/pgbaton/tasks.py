@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import sys
+from annotationlib import Format
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from datetime import timedelta
 from functools import cached_property, update_wrapper
@@ -550,12 +551,8 @@ def task(
 
 
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:
-    """Without evaluating annotations, which since Python 3.14 may name what is not defined yet."""
-    if sys.version_info >= (3, 14):
-        from annotationlib import Format
-
-        return inspect.signature(function, annotation_format=Format.FORWARDREF)
-    return inspect.signature(function)
+    """Annotations may name what is not defined yet."""
+    return inspect.signature(function, annotation_format=Format.FORWARDREF)
 
 
 def scoped(task_name: str, dedup_id: str | None) -> str | None:

@@ -11,7 +11,7 @@ from traceback import FrameSummary, TracebackException, extract_tb, walk_tb
 
 OURS = f"{Path(__file__).parent.parent}{os.sep}"
 STANDARD_LIBRARY = f"{sysconfig.get_path('stdlib')}{os.sep}"
-CALLERS = {"asgiref", "django", "django_tasks"}
+CALLERS = {"asgiref", "django"}
 """Packages through which a Django task is called."""
 MOST_MEMBERS = 200
 """More than fit in a stored traceback. Python's default would leave out all but 15."""

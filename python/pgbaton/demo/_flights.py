@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib.util
 import os
 import sys
+import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
@@ -34,6 +35,8 @@ def spark_session(settings: dict[str, str] | None = None) -> Iterator[SparkSessi
     os.environ["PYSPARK_PYTHON"] = sys.executable
     # The name of a fresh machine may not resolve.
     os.environ["SPARK_LOCAL_HOSTNAME"] = "localhost"
+    # The demo's data passes through Arrow.
+    warnings.filterwarnings("ignore", "PySpark does not yet fully support pandas", FutureWarning)
     ensure_jdbc_driver()
     spark = (
         SparkSession.builder.master("local[*]")

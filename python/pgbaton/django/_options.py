@@ -6,8 +6,9 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Any, Generic, ParamSpec, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar, cast
 
+from django.tasks import Task
 from django.utils import timezone
 
 from pgbaton._runtime.outcomes import Rules
@@ -31,7 +32,6 @@ from pgbaton._task_options import (
     check_handler_options,
     checked_job_options,
 )
-from pgbaton.django._framework import Task, TaskOf
 from pgbaton.schedules import Schedules, schedules_of
 from pgbaton.tasks import computed_headers, computed_key, names_for, scoped, signature_of
 from pgbaton.worker import check_process
@@ -40,6 +40,17 @@ P = ParamSpec("P")
 R = TypeVar("R")
 Kind = TypeVar("Kind", bound=type)
 Key = Name | Callable[..., Any]
+
+if TYPE_CHECKING:
+    TaskOf = Task
+else:
+
+    class TaskOf:
+        """Django's Task is generic only for type checkers."""
+
+        def __class_getitem__(cls, _: object) -> type[Task]:
+            return Task
+
 
 MIDDLE = 100
 """The pgbaton priority that corresponds to Django's 0."""

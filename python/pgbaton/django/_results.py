@@ -10,10 +10,10 @@ from datetime import datetime
 from typing import Any
 
 from django.conf import settings
+from django.tasks.base import TaskError
 from django.utils import timezone
 
 from pgbaton._runtime.outcomes import CAUSED_BY
-from pgbaton.django._framework import TaskError
 from pgbaton.models import JobAttempt, JobInfo, JobState
 
 

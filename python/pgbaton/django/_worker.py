@@ -10,6 +10,9 @@ from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS, close_old_connections, connections
+from django.tasks import task_backends
+from django.tasks.exceptions import InvalidTaskBackend
+from django.utils.json import normalize_json
 from django.utils.module_loading import autodiscover_modules, import_string
 
 from pgbaton._runtime.handlers.hooks import Failure
@@ -18,7 +21,6 @@ from pgbaton._serde.arguments import argument
 from pgbaton._util.safe_log import SafeLog
 from pgbaton._worker_internals import WorkerInternals
 from pgbaton.django._connections import close_connections, dsn_of, pool_sizes, problem_of
-from pgbaton.django._framework import InvalidTaskBackend, normalize_json, task_backends
 from pgbaton.django._ignored import lines_for_worker
 from pgbaton.django._options import DECLARED, TaskFields, handler_options, job_of
 from pgbaton.django.tasks import PgbatonBackend, is_unknown

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from contextlib import suppress
 from importlib import import_module
 from typing import Any
 
@@ -23,15 +22,8 @@ class PgbatonConfig(AppConfig):
         pre_migrate.connect(upgrade, sender=self)
         post_migrate.connect(create_queues, sender=self)
         checks.register(check_settings, checks.Tags.database)
-        register_checks()
-
-
-def register_checks() -> None:
-    """Imports the task framework's checks, which `manage.py check` runs only once imported."""
-    for module in ("django.tasks", "django_tasks.checks"):
-        with suppress(ModuleNotFoundError):
-            import_module(module)
-            return
+        # `manage.py check` runs the checks of Django's tasks only once they are imported.
+        import_module("django.tasks")
 
 
 def check_settings(databases: Any = None, **_: Any) -> list[checks.CheckMessage]:

@@ -19,7 +19,13 @@ from asgiref.sync import async_to_sync
 from django.conf import settings
 from django.core import checks
 from django.db import DEFAULT_DB_ALIAS, DatabaseError
+from django.tasks import Task, TaskContext, TaskResult, TaskResultStatus
+from django.tasks.backends.base import BaseTaskBackend
+from django.tasks.base import TaskError
+from django.tasks.exceptions import TaskResultDoesNotExist
+from django.tasks.signals import task_enqueued, task_finished, task_started
 from django.utils import timezone
+from django.utils.json import normalize_json
 from django.utils.module_loading import import_string
 
 from pgbaton._client.switches import missing_switch
@@ -33,19 +39,6 @@ from pgbaton._serde.arguments import DEADLINE, NewJob, checked_iterable, result_
 from pgbaton._task_options import HANDLER_DEFAULTS
 from pgbaton._util.safe_log import SafeLog
 from pgbaton.django._connections import client, migrate_command, problem_of, savepoint
-from pgbaton.django._framework import (
-    BaseTaskBackend,
-    Task,
-    TaskContext,
-    TaskError,
-    TaskResult,
-    TaskResultDoesNotExist,
-    TaskResultStatus,
-    normalize_json,
-    task_enqueued,
-    task_finished,
-    task_started,
-)
 from pgbaton.django._options import (
     DECLARED,
     JOB_ID,
@@ -261,7 +254,7 @@ def task(
         PgbatonTask: the task.
 
     Raises:
-        InvalidTask: the backend refuses it. In django-tasks its name is InvalidTaskError.
+        InvalidTask: the backend refuses it.
         TypeError: an option is unknown, or a value has the wrong type.
         ValueError: it has a memory_limit without process.
     """

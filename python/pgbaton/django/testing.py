@@ -8,8 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from django.tasks import Task
+from django.utils.json import normalize_json
+
 from pgbaton.django._connections import client
-from pgbaton.django._framework import Task, normalize_json
 from pgbaton.django._worker import backend_of, make_worker
 from pgbaton.models import JobInfo
 from pgbaton.testing import Ran, assert_enqueued, run_jobs

@@ -6,7 +6,6 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 import pyspark
-from pyspark.errors import PySparkException
 from pyspark.sql import Column
 from pyspark.sql.pandas.types import to_arrow_schema
 from pyspark.sql.types import StructType
@@ -15,9 +14,8 @@ if TYPE_CHECKING:
     import pyarrow as pa
 
 VERSION = tuple(int(number) for number in pyspark.__version__.split(".")[:2])
-# The first version with the API for each use of the data source, and what to use before it.
+# The first version with the API for each kind of stream, and what to use before it.
 FORMAT_NEEDS = {
-    "format": ((4, 0), "enqueue(), foreach_batch() and read_history()"),
     "writeStream.format": ((4, 1), "writeStream.foreachBatch(foreach_batch(...))"),
     "readStream.format": ((4, 2), "read_history(since=...)"),
 }
@@ -34,15 +32,7 @@ def _class(module: str, name: str, package: str = "pyspark.sql", base: type = ob
 # pyspark-client comes without Py4J.
 Py4JError: Any = _class("protocol", "Py4JError", "py4j", Exception)
 Py4JJavaError: Any = _class("protocol", "Py4JJavaError", "py4j", Exception)
-VariantType: Any = _class("types", "VariantType")
-VariantVal: Any = _class("types", "VariantVal")
-DataSource: Any = _class("datasource", "DataSource")
-DataSourceArrowWriter: Any = _class("datasource", "DataSourceArrowWriter")
-DataSourceReader: Any = _class("datasource", "DataSourceReader")
 DataSourceStreamArrowWriter: Any = _class("datasource", "DataSourceStreamArrowWriter")
-DataSourceStreamReader: Any = _class("datasource", "DataSourceStreamReader")
-InputPartition: Any = _class("datasource", "InputPartition")
-WriterCommitMessage: Any = _class("datasource", "WriterCommitMessage")
 ReadLimit: Any = _class("streaming.datasource", "ReadLimit")
 SupportsTriggerAvailableNow: Any = _class("streaming.datasource", "SupportsTriggerAvailableNow")
 
@@ -72,18 +62,12 @@ def split_sort_order(column: Column) -> tuple[Column, bool, bool]:
         if type(node).__name__ == "SortOrder":
             return type(column)(node._child), node._ascending, node._nullsFirst
         return column, True, True
-    node = column._jc.node() if VERSION >= (4, 0) else column._jc.expr()
+    node = column._jc.node()
     if node.getClass().getSimpleName() != "SortOrder":
         return column, True, True
-    direction = node.sortDirection() if VERSION >= (4, 0) else node.direction()
     child = pyspark.SparkContext._jvm.org.apache.spark.sql.Column(node.child())
     return (
         Column(child),
-        "Ascending" in direction.toString(),
+        "Ascending" in node.sortDirection().toString(),
         "NullsFirst" in node.nullOrdering().toString(),
     )
-
-
-def error_condition(error: PySparkException) -> str:
-    """Spark's name for an error, such as UNRESOLVED_COLUMN; empty if it has none."""
-    return (error.getCondition() if VERSION >= (4, 0) else error.getErrorClass()) or ""

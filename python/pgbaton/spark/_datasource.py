@@ -8,17 +8,16 @@ from typing import Any
 
 import pyarrow as pa
 from pyspark.sql import SparkSession
-from pyspark.sql.types import StructType
-
-from pgbaton.spark import _options
-from pgbaton.spark._compat import (
+from pyspark.sql.datasource import (
     DataSource,
     DataSourceArrowWriter,
     DataSourceReader,
-    DataSourceStreamArrowWriter,
     DataSourceStreamReader,
-    require_format,
 )
+from pyspark.sql.types import StructType
+
+from pgbaton.spark import _options
+from pgbaton.spark._compat import DataSourceStreamArrowWriter, require_format
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import Refusal, Refused, plain_errors, refusals
 from pgbaton.spark._jdbc import is_connect
@@ -61,9 +60,7 @@ def register(spark: SparkSession) -> None:
     Raises:
         ImportError: Spark's Python workers have no pgbaton or no psycopg; says what to do. They
             are asked once for each session, unless they run the Python of this process.
-        NotImplementedError: PySpark is older than 4.0.
     """
-    require_format("format")
     require_workers(spark)
     spark.dataSource.register(PgbatonDataSource)
     if not is_connect(spark):

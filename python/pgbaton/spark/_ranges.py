@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from pgbaton.spark._compat import InputPartition
+from pyspark.sql.datasource import InputPartition
 
 # The default limit of connections that a cluster opens at once.
 DEFAULT_PARTITIONS = 8

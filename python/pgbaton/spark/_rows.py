@@ -26,12 +26,13 @@ from pyspark.sql.types import (
     StringType,
     StructType,
     TimestampType,
+    VariantType,
 )
 
 from pgbaton import _tenants
 from pgbaton._serde.arguments import argument, instant
 from pgbaton._util.safe_log import SafeLog
-from pgbaton.spark._compat import VariantType, error_condition, split_sort_order
+from pgbaton.spark._compat import split_sort_order
 
 ColumnOrName: TypeAlias = Column | str
 log = SafeLog(logging.getLogger("pgbaton.spark"))
@@ -366,7 +367,7 @@ def _or_no_such_column(df: DataFrame, analyse: Callable[[], DataFrame]) -> None:
     try:
         _ = analyse().schema  # Spark Connect analyses nothing before
     except AnalysisException as error:
-        if not error_condition(error).startswith("UNRESOLVED_COLUMN"):
+        if not (error.getCondition() or "").startswith("UNRESOLVED_COLUMN"):
             raise
         name = (error.getMessageParameters() or {})["objectName"]
         raise _no_such_column(df, name.strip("`")) from None

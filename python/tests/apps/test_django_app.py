@@ -223,9 +223,8 @@ def test_queues_are_as_the_settings_say(shop: Shop) -> None:
 
 def test_system_checks_report_bad_settings(site: str) -> None:
     from django.core.checks import run_checks
+    from django.tasks import task_backends
     from django.test import override_settings
-
-    from pgbaton.django._framework import task_backends
 
     assert run_checks() == []
     backend = {"BACKEND": "pgbaton.django.tasks.PgbatonBackend"}
@@ -282,6 +281,7 @@ def test_a_client_on_the_connection_of_the_thread(shop: Shop) -> None:
         client("none")
 
 
+@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")  # pytest's own threads
 def test_enqueueing_works_in_a_forked_process(shop: Shop) -> None:
     """As in a server that loads the application before it forks: Django's connections are closed
     there, and a client is made for each call."""

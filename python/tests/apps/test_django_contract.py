@@ -39,7 +39,7 @@ def described(result):
 
 @pytest.fixture
 def signals():
-    from pgbaton.django._framework import task_enqueued, task_finished, task_started
+    from django.tasks.signals import task_enqueued, task_finished, task_started
 
     sent = []
 
@@ -67,10 +67,9 @@ def signals():
 )
 def test_results_and_signals_are_those_of_the_immediate_backend(signals, name, args):
     from django.conf import settings
+    from django.tasks.backends.base import BaseTaskBackend
     from django.test import override_settings
     from shop import tasks
-
-    from pgbaton.django._framework import BaseTaskBackend
 
     immediate = BaseTaskBackend.__module__.replace("base", "immediate.ImmediateBackend")
     backends = {"now": {"BACKEND": immediate, "QUEUES": []}, "other": settings.TASKS["default"]}
@@ -284,9 +283,8 @@ def test_the_error_of_an_exception_group_has_the_class_of_its_member(kind, count
 
 @pytest.mark.parametrize(("name", "args"), [("add", [1]), ("add_async", [1, 1])])
 def test_a_receiver_that_refreshes_sees_the_success(name, args):
+    from django.tasks.signals import task_finished
     from shop import tasks
-
-    from pgbaton.django._framework import task_finished
 
     seen = []
 

@@ -54,7 +54,7 @@ class Workshop(AppConfig):
 import json, os
 import plain_cases
 from django.dispatch import receiver
-from pgbaton.django._framework import task_finished, task_started
+from django.tasks.signals import task_finished, task_started
 
 @receiver([task_started, task_finished])
 def note(task_result, **_):
@@ -157,10 +157,9 @@ def test_run_after_and_delay_replace_each_other(site):
 
 
 def test_another_backend_ignores_the_options(site):
+    from django.tasks import Task
     from django.test import override_settings
     from shop.tasks import add
-
-    from pgbaton.django._framework import Task
 
     package = Task.__module__.removesuffix(".base")
     backend = {"BACKEND": f"{package}.backends.immediate.ImmediateBackend"}

@@ -58,9 +58,9 @@ def test_an_expired_task_has_failed(shop):
 
 @pytest.mark.parametrize("expire_early", [False, True])
 def test_a_task_that_fails_until_its_deadline_finishes_when_it_expires(shop, expire_early):
+    from django.tasks.signals import task_finished
     from shop.tasks import add
 
-    from pgbaton.django._framework import task_finished
     from pgbaton.django._worker import make_worker
     from pgbaton.django.tasks import DECLARED, task
 
@@ -241,10 +241,9 @@ def test_enqueueing_without_autocommit(shop: Shop) -> None:
 
 def test_a_result_that_does_not_exist_without_autocommit(shop: Shop) -> None:
     from django.db import transaction
+    from django.tasks.exceptions import TaskResultDoesNotExist
     from shop.models import Order
     from shop.tasks import add
-
-    from pgbaton.django._framework import TaskResultDoesNotExist
 
     transaction.set_autocommit(False)
     try:
@@ -340,9 +339,8 @@ def test_a_result_that_does_not_exist(id: Any, in_block: bool, shop: Shop) -> No
     from contextlib import nullcontext
 
     from django.db import transaction
+    from django.tasks.exceptions import TaskResultDoesNotExist
     from shop.tasks import add
-
-    from pgbaton.django._framework import TaskResultDoesNotExist
 
     with transaction.atomic() if in_block else nullcontext():
         with pytest.raises(TaskResultDoesNotExist):
@@ -353,9 +351,8 @@ def test_a_result_that_does_not_exist(id: Any, in_block: bool, shop: Shop) -> No
 
 @pytest.mark.slow
 def test_the_result_of_another_task_and_of_no_task(shop: Shop) -> None:
+    from django.tasks.exceptions import TaskResultDoesNotExist
     from shop.tasks import add, note
-
-    from pgbaton.django._framework import TaskResultDoesNotExist
 
     with pytest.raises(Exception, match="does not match"):
         note.get_result(add.enqueue(1).id)
@@ -372,9 +369,9 @@ def test_the_result_of_another_task_and_of_no_task(shop: Shop) -> None:
 
 
 def test_django_signals_are_sent(shop: Shop) -> None:
+    from django.tasks.signals import task_enqueued
     from shop.tasks import add
 
-    from pgbaton.django._framework import task_enqueued
     from pgbaton.django.tasks import PgbatonBackend
 
     told: list[Any] = []
@@ -489,8 +486,7 @@ def test_options_of_pgbaton_do_no_harm_with_another_backend(shop: Shop) -> None:
     from shop.tasks import ship
 
     for kind in ("dummy.DummyBackend", "immediate.ImmediateBackend"):
-        package = "django.tasks" if "django.tasks" in __import__("sys").modules else "django_tasks"
-        path = f"{package}.backends.{kind}"
+        path = f"django.tasks.backends.{kind}"
         with override_settings(TASKS={"default": {"BACKEND": path, "QUEUES": []}}):
             assert ship.enqueue(7).args == [7]
     assert job_count(shop) == 0

@@ -164,10 +164,10 @@ def test_assert_task_enqueued(in_test_case: None) -> None:
 
 @pytest.mark.slow
 def test_the_worker_runs_tasks(shop: Shop, caplog: pytest.LogCaptureFixture, site: str) -> None:
+    from django.tasks.signals import task_finished, task_started
     from shop.models import Order
     from shop.tasks import add_async, attempt, fail, note, note_async, ship
 
-    from pgbaton.django._framework import task_finished, task_started
     from pgbaton.django._worker import make_worker
 
     caplog.set_level(logging.INFO)

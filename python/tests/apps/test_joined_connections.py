@@ -454,6 +454,7 @@ def test_errors_that_are_not_the_servers_stay_as_they_are(dsn: str) -> None:
         Client(connection=connection).enqueue_job("q")
 
 
+@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")  # pytest's own threads
 def test_in_a_forked_process_a_client_of_a_session_raises(dsn: str, admin: Client) -> None:
     """As one of any connection; the session itself is spoiled there, too."""
     import os

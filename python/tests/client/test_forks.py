@@ -16,7 +16,10 @@ from psycopg_pool import ConnectionPool
 
 from pgbaton import AsyncClient, Client, Worker, current_job, task
 
-pytestmark = pytest.mark.slow
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore:This process .* is multi-threaded"),  # pytest's own threads
+]
 
 
 def in_child(work: Callable[[], object]) -> int:

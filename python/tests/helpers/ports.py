@@ -1,5 +1,6 @@
 """Ports for servers that a test starts on a port of its choice."""
 
+import atexit
 import fcntl
 import socket
 import tempfile
@@ -9,7 +10,6 @@ from pathlib import Path
 # Below the range from which the kernel assigns ports, so no other socket gets one by chance.
 # Above 15002, which Spark Connect needs.
 CANDIDATES = range(15100, 20000)
-_reservations = []
 
 
 def free_port():
@@ -23,7 +23,7 @@ def free_port():
         except OSError:
             reservation.close()
         else:
-            _reservations.append(reservation)
+            atexit.register(reservation.close)
             return port
     raise OSError(f"no free port in {CANDIDATES}")
 

@@ -62,7 +62,7 @@ class Recorder:
         self.missing: list[str] = []
 
     def watch(self, patch: pytest.MonkeyPatch) -> None:
-        # Imported here: `make test-pythons` loads this plugin without these packages.
+        # Imported here: most runs load this plugin without using these packages.
         import httpx
         from django.core.management import BaseCommand
         from typer.testing import CliRunner

@@ -245,10 +245,6 @@ def test_foreach_batch(lines, dsn, conn, drain, method, tmp_path):
 # On the newest version, other files test each use in depth.
 @pytest.mark.sample(1 if VERSION < (4, 2) else 0)
 def test_the_data_source_works_or_names_the_version(spark, lines, dsn, drain, tmp_path):
-    if VERSION < (4, 0):
-        with pytest.raises(NotImplementedError, match=r"needs PySpark 4\.0 .* use enqueue"):
-            queue.register(spark)
-        return
     queue.register(spark)
     options = {"dsn": dsn, "queue": "mail"}
     spark.sql("select '7' as payload").write.save(format="pgbaton", mode="append", **options)

@@ -30,8 +30,10 @@ def declared(extras):
     return [wanted for wanted in map(Requirement, lines) if wanted.name != "pgbaton"]
 
 
-@pytest.mark.parametrize("python", ["3.11", "3.12", "3.13", "3.14"])
-def test_the_lock_satisfies_every_dependency(python):
+def test_the_lock_satisfies_every_dependency():
+    python = (ROOT / ".python-version").read_text().strip()
+    assert PROJECT["requires-python"] == f">={python}"
+
     def applies(wanted):
         environment = {"python_version": python, "python_full_version": f"{python}.0"}
         return not wanted.marker or wanted.marker.evaluate(environment)

@@ -56,9 +56,7 @@ comment on view pgbaton.boards is 'Names of the boards.';
 def unpack(release: str, into: Path) -> Path:
     """The package of a release, as an environment that has it installed; returns its folder."""
     with tarfile.open(HERE / "releases" / f"{release}.tar.xz") as archive:
-        # Our own archive. Debian 12 has Python 3.11.2, which knows no filters yet.
-        how = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}
-        archive.extractall(into, **how)  # noqa: S202
+        archive.extractall(into, filter="data")
     return into / "pgbaton"
 
 

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 
 import psycopg
 from psycopg import sql
+from pyspark.sql.datasource import DataSourceReader, InputPartition
 from pyspark.sql.types import DataType, StructType
 
 from pgbaton.spark import _options
 from pgbaton.spark._collector import spare_imports
-from pgbaton.spark._compat import DataSourceReader, InputPartition
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import refusals
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, IdRange

@@ -9,16 +9,12 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from psycopg import sql
 from psycopg.types.json import Jsonb
+from pyspark.sql.datasource import DataSourceStreamReader, InputPartition
 from pyspark.sql.types import StructType
 
 from pgbaton.spark import _options
 from pgbaton.spark._collector import spare_imports
-from pgbaton.spark._compat import (
-    DataSourceStreamReader,
-    InputPartition,
-    ReadLimit,
-    SupportsTriggerAvailableNow,
-)
+from pgbaton.spark._compat import ReadLimit, SupportsTriggerAvailableNow
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import refusals
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS

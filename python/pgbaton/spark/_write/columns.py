@@ -19,10 +19,10 @@ from pyspark.sql.types import (
     StringType,
     StructType,
     TimestampType,
+    VariantType,
 )
 
 from pgbaton._serde import jsonb
-from pgbaton.spark._compat import VariantType
 from pgbaton.spark._write.json_values import renderer
 
 CHUNK_ROWS = 5000

@@ -27,9 +27,9 @@ from pyspark.sql.types import (
     StructType,
     TimestampNTZType,
     TimestampType,
+    VariantType,
+    VariantVal,
 )
-
-from pgbaton.spark._compat import VariantType, VariantVal
 
 Render = Callable[[Any], str]
 

@@ -13,10 +13,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import psycopg
+from pyspark.sql.datasource import WriterCommitMessage
 
 from pgbaton.errors import TooManyLanes
 from pgbaton.spark import _options
-from pgbaton.spark._compat import WriterCommitMessage
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import is_transient
 from pgbaton.spark._write import aside as _aside

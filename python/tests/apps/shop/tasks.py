@@ -5,16 +5,12 @@ from __future__ import annotations
 import sys
 from typing import Any
 
+from django.tasks import TaskContext
+from django.tasks import task as plain_task
+
 from pgbaton import Worker
-from pgbaton.django._framework import TaskContext
 from pgbaton.django.tasks import task
 from shop.models import Order
-
-try:
-    from django.tasks import task as plain_task
-except ImportError:
-    from django_tasks import task as plain_task
-
 
 PREPARED: list[object] = []  # what the hook of the worker was told
 

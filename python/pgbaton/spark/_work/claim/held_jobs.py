@@ -26,13 +26,13 @@ from pyspark.sql.types import (
     NullType,
     StringType,
     StructType,
+    VariantType,
 )
 
 from pgbaton._client.leases import STILL_HELD, renewal_delay
 from pgbaton._client.protocol import MAX_CLAIM
 from pgbaton._util.bisection import Bisection
 from pgbaton._util.safe_log import SafeLog
-from pgbaton.spark._compat import VariantType
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import (
     in_our_words,

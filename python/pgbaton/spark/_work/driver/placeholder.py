@@ -15,11 +15,11 @@ from typing import Any
 from pyspark.sql import SparkSession
 
 from pgbaton._util.safe_log import SafeLog
-from pgbaton.spark._compat import VERSION, Py4JJavaError
+from pgbaton.spark._compat import Py4JJavaError
 from pgbaton.spark._errors import CANCELLED
 
 SLEEP = "select reflect('java.lang.Thread', 'sleep', ms) from values (600000L) as pgbaton (ms)"
-TESTED_VERSIONS = ("3.5", "4.0", "4.1", "4.2", "4.3")
+TESTED_VERSIONS = ("4.0", "4.1", "4.2", "4.3")
 """The versions of Spark whose scheduler JobPlaceholder may change."""
 log = SafeLog(logging.getLogger("pgbaton.spark"))
 
@@ -68,10 +68,10 @@ class JobPlaceholder:
         core.setLocalProperties(properties.clone())
         try:
             context.setJobDescription("pgbaton: process waits for jobs; cancelled when it returns")
-            if VERSION >= (4, 0):  # Spark adds the session's tags only to the jobs of queries
-                session = self._spark._jsparkSession
-                core.addJobTag(session.sessionJobTag())
-                core.addJobTags(session.managedJobTags().get().values().toSet())
+            # Spark adds the session's tags only to the jobs of queries.
+            session = self._spark._jsparkSession
+            core.addJobTag(session.sessionJobTag())
+            core.addJobTags(session.managedJobTags().get().values().toSet())
             self._future = context._jsc.parallelize([0], 1).countAsync()
         finally:
             core.setLocalProperties(properties)

@@ -16,7 +16,6 @@ from pyspark.errors import PySparkException
 from pyspark.sql import SparkSession
 
 from pgbaton._connection.policy import Dsn
-from pgbaton.spark._compat import VERSION
 from pgbaton.spark._errors import other_pythons_noted
 from pgbaton.spark._jdbc import is_connect
 from pgbaton.spark._work.driver.placeholder import JobPlaceholder, QueryPlaceholder
@@ -94,7 +93,7 @@ class TaskPool:
     def _inheritance(self, tag: str) -> Callable[[], None]:
         """A function that gives another thread the Spark settings of this one, and a tag."""
         spark, context = self._spark, self._context
-        tags = list(spark.getTags()) if context is None or VERSION >= (4, 0) else []
+        tags = list(spark.getTags())
         properties = context._jsc.sc().getLocalProperties().clone() if context else None
 
         def inherit() -> None:
