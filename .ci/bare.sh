@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what `make dist` made on a bare Debian 12, in every way that docs/installation.md names, and runs a job in each.
-# As root, with debootstrap: .ci/bare.sh [FOLDER OF AN OLDER TRIAL]
+# As root, with debootstrap and micromamba: .ci/bare.sh [FOLDER OF AN OLDER TRIAL]
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -17,16 +17,18 @@ trap 'chroot "$bare" pg_ctlcluster 15 main stop >/dev/null 2>&1 || true; umount 
 cp /etc/resolv.conf "$bare/etc/resolv.conf"
 DEBIAN_FRONTEND=noninteractive chroot "$bare" sh -ec '
     apt-get update -q
-    apt-get install -qy --no-install-recommends python3-venv unzip make postgresql-15 postgresql-server-dev-15
+    apt-get install -qy --no-install-recommends ca-certificates unzip make postgresql-15 postgresql-server-dev-15
 ' >"$bare/root/apt.log" 2>&1 || { cat "$bare/root/apt.log"; exit 1; }
 cp -r /etc/ssl/certs/. "$bare/etc/ssl/certs/" 2>/dev/null || true
+[ -e "$bare/opt/python" ] || micromamba create --quiet --yes --prefix "$bare/opt/python" --relocate-prefix /opt/python \
+    --override-channels --channel conda-forge "python=$(cat .python-version)"
 rm -rf "$bare/root/dist"
 cp -r dist "$bare/root/dist"
 
 # Each line is one that a user would type.
 cat >"$bare/root/trial.sh" <<'EOF'
 set -euo pipefail
-export LC_ALL=C.UTF-8 HOME=/root PGUSER=postgres
+export LC_ALL=C.UTF-8 HOME=/root PGUSER=postgres PATH=$PATH:/opt/python/bin
 cd /root
 step() { echo; echo "== $*"; }
 sed -i 's/^local.*/local all all trust/; s/scram-sha-256/trust/' /etc/postgresql/15/main/pg_hba.conf

@@ -49,7 +49,7 @@ def lines(results: Results) -> Iterator[str]:
         )
         if cell.checkout:
             own = cell._replace(checkout=None)
-            yield row(f"{own.name} ÷ other", *map(ratio, found[own], figures), "", "")
+            yield row(f"{own.name} ÷ other", *map(ratio, found[own], figures, strict=True), "", "")
 
 
 def ratio(value: float, base: float) -> str:

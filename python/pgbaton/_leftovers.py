@@ -6,7 +6,6 @@ import asyncio
 import logging
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from psycopg.errors import InvalidParameterValue
 
@@ -27,7 +26,7 @@ CHECK_SECONDS = 20.0
 RECHECK_SECONDS = 2.0
 """While a job does not fit."""
 
-ArgumentCheck: TypeAlias = Callable[[RunningJob], object]
+type ArgumentCheck = Callable[[RunningJob], object]
 """Raises BadArguments if a job does not fit the task that it names."""
 
 
@@ -82,7 +81,7 @@ class LeftoverCheck:
             jobs = await client.scheduled_jobs(self.queue, self.key)
             if (jobs or not self.has_reported) and await self._report(client, jobs):
                 return RECHECK_SECONDS
-        except (KeyRequired, NotPermitted, UnknownQueue, InvalidParameterValue):
+        except KeyRequired, NotPermitted, UnknownQueue, InvalidParameterValue:
             pass  # claims and the declaration report these
         return CHECK_SECONDS
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from datetime import timedelta
-from typing import Any, Final, TypeAlias, TypedDict
+from typing import Any, Final, TypedDict
 
 from pgbaton._runtime.outcomes import Rules, check_rules
 from pgbaton._serde.arguments import (
@@ -16,7 +16,7 @@ from pgbaton._serde.arguments import (
     integer,
 )
 
-Headers: TypeAlias = Mapping[str, str] | Callable[..., Mapping[str, str] | None]
+type Headers = Mapping[str, str] | Callable[..., Mapping[str, str] | None]
 
 
 class TaskOptions(OptionsWithoutHeaders, total=False):

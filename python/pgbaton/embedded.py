@@ -129,7 +129,7 @@ def _bindir_for(home: Path | None) -> Bindir:
 def _data_major(home: Path) -> int | None:
     try:
         return int((home / "data" / "PG_VERSION").read_text())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 
@@ -398,7 +398,7 @@ class Server:
     def _last_address(self) -> tuple[int | None, Path | None]:
         try:
             found = re.fullmatch(r"(\d+) (pgbaton-\w+)\n", self._address_file.read_text())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             found = None
         return (int(found[1]), Path(SOCKETS).with_name(found[2])) if found else (None, None)
 
@@ -535,7 +535,7 @@ def _postmaster(data: Path) -> _Postmaster | None:
     """What postmaster.pid says about a server that is alive."""
     try:
         lines = _lines(data / "postmaster.pid")
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     except PermissionError as error:
         raise ServerError(f"{data} belongs to another user") from error

@@ -14,7 +14,6 @@ from itertools import accumulate
 from statistics import fmean
 from threading import Lock
 from time import monotonic
-from typing import TypeAlias
 
 import psycopg
 
@@ -53,8 +52,8 @@ LIVE_STATES = ("pending", "scheduled", "waiting", "processing", "retrying", "rec
 FINAL_STATES = ("completed", "failed", "stopped", "unscheduled", "unknown_stopped")
 MOST_RUNNABLE = 100_000
 
-TypeLabels: TypeAlias = tuple[str, str]
-TypeGroups: TypeAlias = dict[TypeLabels, list[JobTypeStats]]
+type TypeLabels = tuple[str, str]
+type TypeGroups = dict[TypeLabels, list[JobTypeStats]]
 OTHER_TYPES: TypeLabels = ("", "")
 """No queue has an empty name."""
 TYPE_PERIOD = timedelta(minutes=5)

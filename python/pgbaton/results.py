@@ -6,7 +6,7 @@ from collections.abc import Callable, Coroutine
 from dataclasses import dataclass, field
 from datetime import timedelta
 from hashlib import sha256
-from typing import Any, Generic, TypeVar, overload
+from typing import Any, overload
 
 from pgbaton._serde.arguments import Json, argument, wrong_type
 from pgbaton.client import AsyncClient, Client
@@ -15,7 +15,6 @@ from pgbaton.models import JobOutcome, JobState
 
 __all__ = ["JobHandle", "JobNotCompleted"]
 
-R = TypeVar("R")
 HEADER = "pgbaton-result-key"
 SHORTEST_TOKEN = 16
 
@@ -53,7 +52,7 @@ class JobNotCompleted(Exception):
 
 
 @dataclass(frozen=True)
-class JobHandle(Generic[R]):
+class JobHandle[R]:
     """A submitted job. `Task.handle` recreates it from its id and token in another process."""
 
     job_id: int

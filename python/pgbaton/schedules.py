@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime, timedelta
-from typing import Any, TypeAlias
+from typing import Any
 from zoneinfo import ZoneInfo
 
 import psycopg
@@ -71,7 +71,7 @@ class Schedule:
             raise wrong_type(self.arguments, "an object", "a dict of arguments")
 
 
-Schedules: TypeAlias = str | timedelta | Schedule | Sequence[Schedule] | None
+type Schedules = str | timedelta | Schedule | Sequence[Schedule] | None
 
 
 def scheduled_at(job: ClaimedJob | JobInfo | None = None) -> datetime | None:

@@ -12,10 +12,6 @@ from operator import attrgetter
 from secrets import token_urlsafe
 from typing import (
     Any,
-    Generic,
-    ParamSpec,
-    TypeAlias,
-    TypeVar,
     Unpack,
     cast,
     get_type_hints,
@@ -55,18 +51,15 @@ from pgbaton.schedules import Schedule, Schedules, schedules_of
 
 __all__ = ["BadArguments", "Codec", "JobOptions", "Task", "task"]
 
-P = ParamSpec("P")
-R = TypeVar("R")
-T = TypeVar("T")
 KEYS = (str, int, UUID)
-Tenant: TypeAlias = Name | Callable[..., Name | None]
+type Tenant = Name | Callable[..., Name | None]
 
 
 class BadArguments(ValueError):
     """Invalid arguments for a task: raised on enqueue, or fails the job when it runs."""
 
 
-class Task(Generic[P, R]):
+class Task[**P, R]:
     """A function whose calls can be enqueued: the result of `task`.
 
     Calling it calls the function. Its arguments are stored by name, so a job that was enqueued
@@ -175,7 +168,7 @@ class Task(Generic[P, R]):
         return answer
 
     @overload
-    def submit(
+    def submit[T](
         self: Task[P, Coroutine[Any, Any, T]], to: AsyncTarget, /, *args: P.args, **kwargs: P.kwargs
     ) -> Coroutine[Any, Any, JobHandle[T]]: ...
 
@@ -185,7 +178,7 @@ class Task(Generic[P, R]):
     ) -> Coroutine[Any, Any, JobHandle[R]]: ...
 
     @overload
-    def submit(
+    def submit[T](
         self: Task[P, Coroutine[Any, Any, T]], to: Target, /, *args: P.args, **kwargs: P.kwargs
     ) -> JobHandle[T]: ...
 
@@ -239,7 +232,9 @@ class Task(Generic[P, R]):
         return other
 
     @overload
-    def handle(self: Task[P, Coroutine[Any, Any, T]], job_id: int, token: str) -> JobHandle[T]: ...
+    def handle[T](
+        self: Task[P, Coroutine[Any, Any, T]], job_id: int, token: str
+    ) -> JobHandle[T]: ...
 
     @overload
     def handle(self, job_id: int, token: str) -> JobHandle[R]: ...
@@ -447,7 +442,7 @@ class Task(Generic[P, R]):
         return {name: given.get(name, p.default) for name, p in self._signature.parameters.items()}
 
 
-def task(
+def task[**P, R](
     queue: str,
     name: str | None = None,
     *,
@@ -623,7 +618,7 @@ def _called(make: Callable[..., Any], names: Iterable[str] | None, given: Mappin
     return make(**{name: given[name] for name in (given if names is None else names)})
 
 
-def copy_of(original: Task[P, R]) -> Task[P, R]:
+def copy_of[**P, R](original: Task[P, R]) -> Task[P, R]:
     """A real copy: `copy.copy` would return the task that its module defines."""
     other: Task[P, R] = Task.__new__(Task)
     other.__dict__.update(original.__dict__)
@@ -639,6 +634,6 @@ def can_be_found(task: Task[..., Any]) -> bool:
     """Whether another process finds it by the name of its function."""
     try:
         found = find(task.function.__module__, task.function.__qualname__)
-    except (AttributeError, ImportError):
+    except AttributeError, ImportError:
         return False
     return isinstance(found, Task) and found.function is task.function

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import timedelta
 from types import ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 from pgbaton._connection.policy import Dsn, check_dsn
 from pgbaton._leftovers import ArgumentCheck, Code, leftover_checks
@@ -66,8 +66,6 @@ __all__ = [
     "current_job",
 ]
 
-Function = TypeVar("Function", bound=Callable[..., Any])
-Hook = TypeVar("Hook", bound=Callable[[Failure], Any])
 _CAPACITY = DefaultInt(10)
 _BATCH_SIZE = DefaultInt(100)
 
@@ -224,7 +222,7 @@ class Worker:
         """Whether the last run ended for max_jobs, max_memory or a stuck handler; not a burst."""
         return self._needs_restart
 
-    def handler(
+    def handler[Function: Callable[..., Any]](
         self,
         queue: str,
         job_type: str | None = None,
@@ -285,7 +283,7 @@ class Worker:
 
         return register
 
-    def batch_handler(
+    def batch_handler[Function: Callable[..., Any]](
         self,
         queue: str,
         job_type: str | None = None,
@@ -401,7 +399,7 @@ class Worker:
             add_timer(self._hooks.timers, task.queue, schedule, task.job(**schedule.arguments))
         self._added[task.queue, task.name] = task.function
 
-    def around(self, hook: Function) -> Function:
+    def around[Function: Callable[..., Any]](self, hook: Function) -> Function:
         """Decorates a hook around each attempt of each handler.
 
         What it raises fails the attempt, and it sees what the handler raises, as any `with`.
@@ -419,7 +417,7 @@ class Worker:
         self._hooks.around.append(as_context_manager(hook))
         return hook
 
-    def on_error(self, hook: Hook) -> Hook:
+    def on_error[Hook: Callable[[Failure], Any]](self, hook: Hook) -> Hook:
         """Decorates a hook that is called for each failed attempt, once the server has stored it.
 
         What it raises is only logged. It runs in a thread, an `async def` in the event loop.
@@ -434,7 +432,7 @@ class Worker:
         self._hooks.on_error.append(hook)
         return hook
 
-    def on_failed_for_good(self, hook: Hook) -> Hook:
+    def on_failed_for_good[Hook: Callable[[Failure], Any]](self, hook: Hook) -> Hook:
         """Decorates a hook that is called for each permanently failed job: like `on_error`, but not
         for attempts that will be retried.
 
@@ -448,7 +446,7 @@ class Worker:
         self._hooks.on_failed_for_good.append(hook)
         return hook
 
-    def on_retry_expired(self, hook: Hook) -> Hook:
+    def on_retry_expired[Hook: Callable[[Failure], Any]](self, hook: Hook) -> Hook:
         """Decorates a hook for each job that has had an attempt, and then misses its deadline.
 
         It is called when a failure or snooze is stored that is not due before the deadline, and
@@ -465,7 +463,7 @@ class Worker:
         self._hooks.on_retry_expired.append(hook)
         return hook
 
-    def lifespan(self, make: Function) -> Function:
+    def lifespan[Function: Callable[..., Any]](self, make: Function) -> Function:
         """Decorates a context that is entered before the first claim and exited after handlers end.
 
         Args:

@@ -50,7 +50,7 @@ class JsonbLoader(Loader):
         text = str(data[1:], self._encoding)  # the first byte is a version
         try:
             return _DECODE(text)[0]  # jsonb has no white space around it
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return parsed(text)
 
 

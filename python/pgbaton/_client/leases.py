@@ -14,7 +14,6 @@ from collections.abc import (
     Sequence,
 )
 from math import inf
-from typing import Generic, TypeVar
 
 from pgbaton.models import ClaimedJob, Verdict, elapsed
 
@@ -23,7 +22,6 @@ RENEW_AFTER = 1 / 3
 STILL_HELD = frozenset({"ok", "paused", "cancel_requested"})
 """The verdicts of a renewal after which the caller still holds the job."""
 MIN_PRUNE_SIZE = 10
-ClaimT = TypeVar("ClaimT")
 
 
 def renewal_delay(lease_seconds: float, longest: float = inf) -> float:
@@ -31,7 +29,7 @@ def renewal_delay(lease_seconds: float, longest: float = inf) -> float:
     return min(lease_seconds * RENEW_AFTER, longest)
 
 
-class RenewalSchedule(Generic[ClaimT]):
+class RenewalSchedule[ClaimT]:
     """When to renew each claim of a worker or stream. It reads no clock and calls no server."""
 
     def __init__(self) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 from pgbaton._client import drivers
 from pgbaton._client.aio.client import AsyncClient
@@ -50,8 +50,8 @@ class AsyncTransaction(Protocol):
         ...
 
 
-Target: TypeAlias = Producer | Transaction
-AsyncTarget: TypeAlias = AsyncProducer | AsyncTransaction | Asyncpg
+type Target = Producer | Transaction
+type AsyncTarget = AsyncProducer | AsyncTransaction | Asyncpg
 
 
 def producer_of(target: Any) -> Any:

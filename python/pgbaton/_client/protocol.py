@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import cached_property, lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
 from pgbaton._serde.arguments import (
     Json,
@@ -27,7 +27,7 @@ from pgbaton.models import ClaimedJob, Exchange, JobReport, ReportedJob, _reader
 MAX_CLAIM = 100_000
 """The largest claim that the server accepts."""
 
-Subscription: TypeAlias = tuple[str | None, str | None]
+type Subscription = tuple[str | None, str | None]
 """A queue and a job type; None matches all."""
 
 

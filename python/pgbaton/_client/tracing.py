@@ -10,14 +10,14 @@ import json
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from pgbaton._serde.arguments import NewJob
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Span
 
-Headers: TypeAlias = Mapping[str, str]
+type Headers = Mapping[str, str]
 MAX_HEADER_BYTES = 4096
 """The server's limit for headers. Tracing must not make an enqueue fail."""
 

@@ -8,12 +8,11 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
 from math import ceil
-from typing import TypeAlias
 
 from pgbaton._runtime import timing
 from pgbaton._serde.arguments import Interval, check_duration, instant, interval, wrong_type
 
-Delay: TypeAlias = timedelta | datetime | str
+type Delay = timedelta | datetime | str
 
 DAY = 86400
 YEAR = 360 * DAY

@@ -19,7 +19,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from decimal import Decimal
-from typing import Any, Literal, TypeAlias, TypeGuard, cast
+from typing import Any, Literal, TypeGuard, cast
 
 from pgbaton._client.tracing import type_name
 from pgbaton._runtime import timing
@@ -170,7 +170,7 @@ class Snooze(Exception):
         if pause is not None and isinstance(delay, str | None):
             try:
                 seconds_of(delay)
-            except (TypeError, ValueError):  # a pause answers a receiver, so this is its header
+            except TypeError, ValueError:  # a pause answers a receiver, so this is its header
                 delay = RetryAfter(delay)
         if isinstance(delay, RetryAfter):
             delay, self._is_header = snooze_delay(delay), True
@@ -191,8 +191,8 @@ class Cancelled(Exception):
     """Raised by `RunningJob.raise_if_cancelled`: the handler stops because it was asked to."""
 
 
-Ruling: TypeAlias = Fail | Retry | Snooze
-Rules: TypeAlias = Mapping[type[Exception], Ruling | Callable[[Any], Ruling | None]]
+Ruling = Fail | Retry | Snooze
+type Rules = Mapping[type[Exception], Ruling | Callable[[Any], Ruling | None]]
 """What exceptions of a handler mean, by type; the type that is nearest to the exception's wins."""
 
 
@@ -218,7 +218,7 @@ class Completed:
         """Whether there is a result, and the job has stored none or another."""
         try:
             readings = [json.loads(self.result or "null", parse_float=n) for n in (float, Decimal)]
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return True
         return readings[0] is not None and stored not in readings
 

@@ -16,15 +16,15 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 from enum import Enum
-from typing import Any, Final, TypeAlias, TypedDict
+from typing import Any, Final, TypedDict
 from uuid import UUID
 
 from pgbaton import _tenants
 from pgbaton._serde.json_text import JsonText, write
 
-Json: TypeAlias = Any
-Interval: TypeAlias = timedelta | str
-Name: TypeAlias = str | int | UUID
+type Json = Any
+type Interval = timedelta | str
+type Name = str | int | UUID
 """A key, a tenant or a deduplication id. An integer or a UUID stands for its text."""
 
 
@@ -32,7 +32,7 @@ class JsonList(list["str | None"]):
     """JSON texts that travel as one jsonb[]."""
 
 
-Argument: TypeAlias = str | JsonList | None
+type Argument = str | JsonList | None
 
 
 class Default(Enum):
@@ -391,7 +391,7 @@ def _headers(values: Mapping[str, str] | None) -> dict[str, str] | None:
         return None
     try:
         return dict(values)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise wrong_type(values, "an object", "a dict of strings") from None
 
 

@@ -7,15 +7,14 @@ import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from pathlib import PurePath
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from pgbaton._serde import pydantic_models
 from pgbaton._serde.arguments import DEFAULT, Json, NewJob, checked_iterable, json_value
 from pgbaton._serde.json_text import JsonText
 from pgbaton._serde.subclasses import base_of, converted, own_attributes
 
-T = TypeVar("T")
-Encode: TypeAlias = Callable[[Any], Json]
+type Encode = Callable[[Any], Json]
 """Converts a payload or result to a JSON value."""
 
 
@@ -42,7 +41,9 @@ class Codec:
     def __init__(self) -> None:
         self._own: dict[type, tuple[Callable[[Any], Json], Callable[[Json], Any]]] = {}
 
-    def add(self, kind: type[T], encode: Callable[[T], Json], decode: Callable[[Json], T]) -> None:
+    def add[T](
+        self, kind: type[T], encode: Callable[[T], Json], decode: Callable[[Json], T]
+    ) -> None:
         """Registers a custom type.
 
         Args:
@@ -173,7 +174,7 @@ def is_same(value: Any, other: Any) -> bool:
     if isinstance(value, dict):
         return value.keys() == other.keys() and all(is_same(value[k], other[k]) for k in value)
     if isinstance(value, list | tuple):
-        return len(value) == len(other) and all(map(is_same, value, other))
+        return len(value) == len(other) and all(map(is_same, value, other, strict=True))
     if names := fields_of(kind):
         return all(is_same(getattr(value, n, None), getattr(other, n, None)) for n in names)
     # Objects that equal no other one, NaN and arrays say nothing about it.

@@ -22,7 +22,7 @@ from datetime import datetime
 from difflib import SequenceMatcher
 from enum import Enum
 from operator import is_
-from typing import Any, TypeAlias
+from typing import Any
 from zlib import crc32
 from zoneinfo import ZoneInfo
 
@@ -40,7 +40,7 @@ MAX_WITH_DIGESTS = 3000
 DIGEST = 4
 """Characters of one digest."""
 
-Metadata: TypeAlias = dict[str, Any]
+type Metadata = dict[str, Any]
 _SCALARS = frozenset({str, int, float, bool, type(None)})
 
 
@@ -200,7 +200,7 @@ def _has_default(model: Any, name: str) -> bool:
         return False
     try:
         return is_same(getattr(model, name), field.get_default(call_default_factory=True))
-    except (TypeError, ValueError):  # its factory needs the other fields
+    except TypeError, ValueError:  # its factory needs the other fields
         return False
 
 
@@ -251,7 +251,7 @@ def _walk(value: Any, path: str, visit: Callable[[Any, str], Any]) -> Any:
     elif isinstance(value, list | tuple | set | frozenset):
         old = sorted(value, key=_order) if isinstance(value, set | frozenset) else value
         items = [_walk(item, f"{path}.*", visit) for item in old]
-        if not all(map(is_, old, items)):
+        if not all(map(is_, old, items, strict=True)):
             return getattr(kind, "_make", kind)(items)
     else:
         for name in fields_of(kind):

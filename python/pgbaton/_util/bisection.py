@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
-class Bisection(Generic[T]):
+class Bisection[T]:
     """Yields the parts to try, beginning with all items. They keep their order."""
 
     def __init__(self, items: Sequence[T]) -> None:

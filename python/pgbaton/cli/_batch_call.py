@@ -6,7 +6,7 @@ import select
 import selectors
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import IO, Any, TypeAlias, cast
+from typing import IO, Any, cast
 
 import psycopg
 from psycopg import pq
@@ -16,7 +16,7 @@ from psycopg.errors import error_from_result
 from pgbaton._serde.arguments import required_text
 from pgbaton.errors import typed
 
-Outcomes: TypeAlias = Sequence[tuple[int, int | None, str]]
+type Outcomes = Sequence[tuple[int, int | None, str]]
 """The ordinal, job id and outcome of each job."""
 
 _STATEMENT = b"select ordinal, job_id, outcome from pgbaton.enqueue_jobs(queue => $1, jobs => $2)"
@@ -92,7 +92,7 @@ class BatchCall:
         try:
             ready, _, _ = select.select([file.fileno(), self._connection.fileno()], [], [])
             is_ready = file.fileno() in ready
-        except (OSError, ValueError):  # it is in memory, or this is Windows
+        except OSError, ValueError:  # it is in memory, or this is Windows
             is_ready = file.seekable()
         if not is_ready:
             self.finish()

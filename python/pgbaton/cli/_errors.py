@@ -6,7 +6,7 @@ import errno
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import wraps
-from typing import NoReturn, ParamSpec
+from typing import NoReturn
 
 import psycopg
 import typer
@@ -20,8 +20,6 @@ from pgbaton._util.text import printable, sentence
 from pgbaton.cli._hints import NO_DATABASE, hint_of
 from pgbaton.embedded import ServerError
 from pgbaton.install import InstallError
-
-P = ParamSpec("P")
 
 FAILED = 1
 USAGE = 2
@@ -37,7 +35,7 @@ EXPECTED = (InstallError, MissingExtra, OSError, ServerError, SourceError, Value
 notes = Console(stderr=True, highlight=False, markup=False, emoji=False, soft_wrap=True)
 
 
-def one_sentence_errors(command: Callable[P, None]) -> Callable[P, None]:
+def one_sentence_errors[**P](command: Callable[P, None]) -> Callable[P, None]:
     """Turns the errors a user can cause into a sentence on stderr and exit code 1."""
 
     @wraps(command)

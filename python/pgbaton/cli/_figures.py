@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
-from typing import Annotated, TypeAlias
+from typing import Annotated
 
 import typer
 from rich.cells import cell_len
@@ -17,7 +17,7 @@ from pgbaton.cli._io import AsJson, Dsn, client_of, is_for_people, out, print_js
 from pgbaton.cli._text import duration, seconds
 from pgbaton.models import JobTypeStats, WorkerStats
 
-Row: TypeAlias = JobTypeStats | WorkerStats
+type Row = JobTypeStats | WorkerStats
 MAX_ROWS = 10_000
 FIGURES = {
     "running": "running",
@@ -40,22 +40,22 @@ class Order(StrEnum):
     FEWER = "fewer"
 
 
-OfQueue: TypeAlias = Annotated[str | None, typer.Option(help="This queue only.")]
-Period: TypeAlias = Annotated[str, typer.Option(help="Length of both periods: an interval.")]
-EarlierBy: TypeAlias = Annotated[
+OfQueue = Annotated[str | None, typer.Option(help="This queue only.")]
+Period = Annotated[str, typer.Option(help="Length of both periods: an interval.")]
+EarlierBy = Annotated[
     str | None,
     typer.Option(
         help="How long ago the earlier period ended, for example '1 day'. Default: one period."
     ),
 ]
-Sort: TypeAlias = Annotated[
+Sort = Annotated[
     Order,
     typer.Option(
         help="What comes first. slower: the steepest rise in run time; fewer: the steepest fall"
         " in completions."
     ),
 ]
-Limit: TypeAlias = Annotated[int, typer.Option(min=1, max=MAX_ROWS, help="Maximum number of rows.")]
+Limit = Annotated[int, typer.Option(min=1, max=MAX_ROWS, help="Maximum number of rows.")]
 
 
 def types(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Iterable, Iterator
 from functools import wraps
-from typing import Annotated, Any, ParamSpec, cast, get_type_hints
+from typing import Annotated, Any, cast, get_type_hints
 
 import psycopg
 import typer
@@ -23,7 +23,6 @@ from pgbaton.cli._states import states_named
 from pgbaton.client import Client
 from pgbaton.models import FoundJobs, JobActions
 
-P = ParamSpec("P")
 STEP = 500
 COUNTED = 10_000
 

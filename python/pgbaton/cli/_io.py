@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
-from typing import Annotated, Any, TypeAlias
+from typing import Annotated, Any
 
 import psycopg
 import typer
@@ -39,7 +39,7 @@ def _queue_names(incomplete: str) -> list[str]:
         return []
 
 
-Dsn: TypeAlias = Annotated[
+Dsn = Annotated[
     str,
     typer.Option(
         "--dsn",
@@ -48,18 +48,14 @@ Dsn: TypeAlias = Annotated[
         show_default=False,
     ),
 ]
-AsJson: TypeAlias = Annotated[
-    bool, typer.Option("--json", help="One JSON document instead of a table.")
-]
-Yes: TypeAlias = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")]
-Queue: TypeAlias = Annotated[
-    str, typer.Argument(help="Name of the queue.", autocompletion=_queue_names)
-]
-MaybeQueue: TypeAlias = Annotated[
+AsJson = Annotated[bool, typer.Option("--json", help="One JSON document instead of a table.")]
+Yes = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")]
+Queue = Annotated[str, typer.Argument(help="Name of the queue.", autocompletion=_queue_names)]
+MaybeQueue = Annotated[
     str | None,
     typer.Argument(help="This queue only.", autocompletion=_queue_names, show_default="all"),
 ]
-JobId: TypeAlias = Annotated[int, typer.Argument(help="Id of the job.")]
+JobId = Annotated[int, typer.Argument(help="Id of the job.")]
 
 
 class TextClient(Client):

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import timedelta
-from typing import TypeAlias
 
 from pgbaton._util.text import shell_word
 from pgbaton.cli._errors import say
 
-Limits: TypeAlias = Mapping[str, int | str | timedelta | None]
+type Limits = Mapping[str, int | str | timedelta | None]
 
 
 def limit_options(limits: Limits) -> list[str]:

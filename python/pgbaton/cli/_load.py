@@ -250,7 +250,7 @@ def _of_one(
         try:
             with connection.transaction():
                 enqueue_it()
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             continue
         except psycopg.Error as alone:
             if (alone.sqlstate or "")[:2] == (error.sqlstate or "")[:2]:

@@ -9,7 +9,7 @@ from contextlib import contextmanager, nullcontext
 from decimal import Decimal
 from json import JSONDecodeError, JSONDecoder
 from pathlib import Path
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 import msgspec
 import typer
@@ -20,7 +20,6 @@ from pgbaton._util.encoding import TextReader
 from pgbaton.cli._records import CHUNK, MAX_RECORD, TOO_LARGE, names_like
 from pgbaton.cli._text import one_line
 
-T = TypeVar("T")
 MAX_KEY_LENGTH = 1024
 # These validate without building values. If they fail, `json` finds the line and column.
 _VALUE = msgspec.json.Decoder(msgspec.Raw)
@@ -28,7 +27,7 @@ _MEMBERS = msgspec.json.Decoder(dict[str, msgspec.Raw])
 _KEY = JSONDecoder(parse_int=JsonText, parse_float=JsonText)
 _REFUSED = (msgspec.DecodeError, ValueError, RecursionError)
 
-Members: TypeAlias = Mapping[str, str]
+type Members = Mapping[str, str]
 """Those of a JSON object. Each is JsonText, or else the value of a string."""
 
 
@@ -80,7 +79,7 @@ def parse_object(text: str, name: str) -> Members | None:
         return _json(members_of, text, name)
 
 
-def _json(parsed: Callable[[str], T], text: str, name: str) -> T:
+def _json[T](parsed: Callable[[str], T], text: str, name: str) -> T:
     try:
         return parsed(text)
     except ValueError as error:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from types import SimpleNamespace
-from typing import Annotated, Any, TypeAlias
+from typing import Annotated, Any
 
 import typer
 
@@ -36,44 +36,42 @@ from pgbaton.cli._tenants import tenants
 from pgbaton.cli._text import seconds
 from pgbaton.models import OnExhausted, QueueHistoryPoint, QueueInfo, QueuePolicy
 
-Policy: TypeAlias = Annotated[
+Policy = Annotated[
     QueuePolicy | None,
     typer.Option(help="Concurrency policy for jobs sharing a key.", show_default=False),
 ]
-Exhausted: TypeAlias = Annotated[
+Exhausted = Annotated[
     OnExhausted | None,
     typer.Option(
         "--on-exhausted",
         help="In a FIFO queue: whether a failed job blocks its key, or the next one runs.",
     ),
 ]
-Attempts: TypeAlias = Annotated[
-    str | None, typer.Option("--max-attempts", help="A number, or unlimited.")
-]
-Delay: TypeAlias = Annotated[
+Attempts = Annotated[str | None, typer.Option("--max-attempts", help="A number, or unlimited.")]
+Delay = Annotated[
     str | None, typer.Option(help="Wait before a retry: an interval, for example '5 seconds'.")
 ]
-LongestDelay: TypeAlias = Annotated[
+LongestDelay = Annotated[
     str | None, typer.Option(help="The longest wait before a retry: an interval.")
 ]
-Lease: TypeAlias = Annotated[
+Lease = Annotated[
     str | None, typer.Option(help="Lease duration: an interval, for example '5 minutes'.")
 ]
-Retention: TypeAlias = Annotated[
+Retention = Annotated[
     str | None,
     typer.Option(help="How long finished jobs are kept: an interval, for example '14 days'."),
 ]
-DeadLetterRetention: TypeAlias = Annotated[
+DeadLetterRetention = Annotated[
     str | None,
     typer.Option(help="How long dead letters that hold no key are kept: an interval."),
 ]
-Backoff: TypeAlias = Annotated[
+Backoff = Annotated[
     bool | None,
     typer.Option(
         "--retry-backoff/--no-retry-backoff", help="Whether the waits grow up to --retry-delay-max."
     ),
 ]
-Schedule: TypeAlias = Annotated[
+Schedule = Annotated[
     list[str] | None,
     typer.Option(
         "--backoff",
@@ -81,16 +79,16 @@ Schedule: TypeAlias = Annotated[
         help="Wait after the 1st, 2nd, … attempt; repeat the option.",
     ),
 ]
-Lanes: TypeAlias = Annotated[
+Lanes = Annotated[
     int | None,
     typer.Option("--max-lanes", help="Maximum combinations of priority, job type and tags."),
 ]
-Description: TypeAlias = Annotated[str | None, typer.Option(help="Free-text description.")]
-LongestWait: TypeAlias = Annotated[
+Description = Annotated[str | None, typer.Option(help="Free-text description.")]
+LongestWait = Annotated[
     str | None,
     typer.Option(help="How long jobs may wait, or the queue be paused, before that is an alarm."),
 ]
-LostLeases: TypeAlias = Annotated[
+LostLeases = Annotated[
     int | None,
     typer.Option(help="A job that loses its lease this often becomes a dead letter; at least 3."),
 ]

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
-from typing import TypeAlias
 
 from pgbaton._util.encoding import TextReader
 
-Record: TypeAlias = tuple[int, str]
+type Record = tuple[int, str]
 """The line on which a record starts, and its JSON text, which is not validated yet."""
 
 # Above the limit of a payload, which is measured without indentation and most escapes.

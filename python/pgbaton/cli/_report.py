@@ -94,7 +94,7 @@ def page_of(client: Client, now: datetime) -> str:
 def _section(name: str, part: Callable[[Client], str], client: Client) -> str:
     try:
         body = part(client)
-    except (psycopg.errors.InsufficientPrivilege, NotPermitted):
+    except psycopg.errors.InsufficientPrivilege, NotPermitted:
         body = "<p>This role may not see them.</p>"
     return f"<section>\n<h2>{name}</h2>\n{body}\n</section>"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from textwrap import shorten
-from typing import Annotated, Any, TypeAlias
+from typing import Annotated, Any
 
 import typer
 
@@ -26,7 +26,7 @@ from pgbaton.cli._payload import read_json
 from pgbaton.cli._text import when
 from pgbaton.models import ScheduleOutcome
 
-Name: TypeAlias = Annotated[str, typer.Argument(help="Name of the schedule.")]
+Name = Annotated[str, typer.Argument(help="Name of the schedule.")]
 
 
 def create(

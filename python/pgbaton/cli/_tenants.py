@@ -219,7 +219,7 @@ def _list(
         counts = {"failures": troubled(failures), "lower_bounds": lower_bounds(failures)}
         print_json({"mode": mode, "tenants": rows, **counts})
         return
-    print_rows(list(map(_row, rows, failures)), COLUMNS, False, "no tenants")
+    print_rows(list(map(_row, rows, failures, strict=True)), COLUMNS, False, "no tenants")
     if lower_bounds(failures) or any(row.is_lower_bound for row in rows):
         say("+ marks a count that stopped early: there may be more such jobs")
     if rows and tenant is None:

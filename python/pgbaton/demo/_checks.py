@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 import psycopg
 from psycopg.rows import class_row
 
 from pgbaton.demo._handler import AIRCRAFT, UNKNOWN_AIRCRAFT
 
-Legs: TypeAlias = dict[str | None, int]
+type Legs = dict[str | None, int]
 
 # In the order in which they were claimed, the legs of an aircraft must be 1, 2, 3, ..., and none
 # may begin before the one before it has ended.

@@ -46,6 +46,6 @@ def _download_with_spark(coordinates: str) -> None:
         try:
             subprocess.run(command, capture_output=True, check=True, timeout=debian.TIMEOUT_SECONDS)
             jar = next(Path(folder).glob("jars/org.postgresql_postgresql-*.jar"))
-        except (subprocess.SubprocessError, StopIteration):
+        except subprocess.SubprocessError, StopIteration:
             raise debian.DownloadError("Spark could not resolve the package") from None
         debian.keep_jdbc_jar(jar)

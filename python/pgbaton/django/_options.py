@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from django.tasks import Task
 from django.utils import timezone
@@ -36,9 +36,6 @@ from pgbaton.schedules import Schedules, schedules_of
 from pgbaton.tasks import computed_headers, computed_key, names_for, scoped, signature_of
 from pgbaton.worker import check_process
 
-P = ParamSpec("P")
-R = TypeVar("R")
-Kind = TypeVar("Kind", bound=type)
 Key = Name | Callable[..., Any]
 
 if TYPE_CHECKING:
@@ -97,7 +94,7 @@ class AllOptions(UsingOptions, HandlerOptions, total=False):
     expires_at: datetime | None
 
 
-def _with_plain_options(cls: Kind) -> Kind:
+def _with_plain_options[Kind: type](cls: Kind) -> Kind:
     """Adds a field for each option of a plain task that the class does not declare.
 
     They must be fields, because Django's own decorator and `using` pass them to the constructor.
@@ -111,7 +108,7 @@ def _with_plain_options(cls: Kind) -> Kind:
 
 @dataclass(frozen=True, kw_only=True)
 @_with_plain_options
-class TaskFields(TaskOf[P, R], Generic[P, R]):
+class TaskFields[**P, R](TaskOf[P, R]):
     """The data of a PgbatonTask."""
 
     singleton_key: Key | None = None

@@ -6,7 +6,7 @@ import logging
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import cache
-from typing import Any
+from typing import Any, cast
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS, close_old_connections, connections
@@ -158,7 +158,7 @@ def _add_schedules(worker: Worker, task: TaskFields[..., Any]) -> None:
     timers = WorkerInternals(worker).hooks.timers
     for schedule in schedules_of(task.schedule):
         with argument(f"the schedule of {task.module_path}"):
-            arguments = normalize_json(schedule.arguments)
+            arguments = cast(dict[str, Any], normalize_json(schedule.arguments))
             signature_of(task.func).bind(*[None] * task.takes_context, **arguments)
         add_timer(timers, task.queue_name, schedule, job_of(task, [], arguments))
 

@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from functools import lru_cache, partial
 from importlib import import_module
 from inspect import iscoroutinefunction, isfunction
-from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, Unpack, cast, overload
+from typing import Any, Concatenate, Literal, Unpack, cast, overload
 
 from asgiref.sync import async_to_sync
 from django.conf import settings
@@ -58,8 +58,6 @@ from pgbaton.tasks import BadArguments, signature_of
 
 __all__ = ["PgbatonBackend", "PgbatonTask", "task"]
 
-P = ParamSpec("P")
-R = TypeVar("R")
 
 log = SafeLog(logging.getLogger("pgbaton.django"))
 
@@ -79,7 +77,7 @@ _ANNOUNCED: ContextVar[TaskResult[..., Any] | None] = ContextVar("announced", de
 a crash repeats the signal instead of losing it."""
 
 
-class PgbatonTask(TaskFields[P, R]):
+class PgbatonTask[**P, R](TaskFields[P, R]):
     """A Django task with pgbaton's options, which other backends ignore.
 
     It has an attribute for each option of `task`. Those are frozen, but a test can patch its
@@ -181,21 +179,22 @@ class PgbatonTask(TaskFields[P, R]):
         Raises:
             TypeError: an argument is not a JSON value.
         """
-        return cast(NewJob, job_of(self, normalize_json(args), normalize_json(kwargs)))
+        arguments = cast(list[Any], normalize_json([args, kwargs]))
+        return cast(NewJob, job_of(self, *arguments))
 
 
 @overload
-def task(function: Callable[P, R], /) -> PgbatonTask[P, R]: ...
+def task[**P, R](function: Callable[P, R], /) -> PgbatonTask[P, R]: ...
 
 
 @overload
-def task(
+def task[**P, R](
     *, takes_context: Literal[True], **options: Unpack[AllOptions]
 ) -> Callable[[Callable[Concatenate[TaskContext[Any, Any], P], R]], PgbatonTask[P, R]]: ...
 
 
 @overload
-def task(
+def task[**P, R](
     *, takes_context: Literal[False] = False, **options: Unpack[AllOptions]
 ) -> Callable[[Callable[P, R]], PgbatonTask[P, R]]: ...
 
@@ -314,7 +313,7 @@ class PgbatonBackend(BaseTaskBackend):
         super().__init__(alias, params)
         self.database: str = self.options.get("database", DEFAULT_DB_ALIAS)
 
-    def enqueue(
+    def enqueue[**P, R](
         self, task: Task[P, R], args: Sequence[Any], kwargs: Mapping[str, Any]
     ) -> TaskResult[P, R]:
         """Adds a job on Django's connection: in a `transaction.atomic` block it commits or rolls
@@ -504,7 +503,7 @@ class PgbatonBackend(BaseTaskBackend):
         finally:
             _ANNOUNCED.reset(token)
 
-    def _result(self, task: Task[P, R], **known: Any) -> TaskResult[P, R]:
+    def _result[**P, R](self, task: Task[P, R], **known: Any) -> TaskResult[P, R]:
         return TaskResult(
             **{**UNKNOWN, "errors": [], "worker_ids": [], **known}, task=task, backend=self.alias
         )
@@ -528,7 +527,7 @@ class PgbatonBackend(BaseTaskBackend):
         except UnknownJob:
             return None, []
 
-    def _as_enqueued(
+    def _as_enqueued[**P, R](
         self, task: Task[P, R], job: JobInfo | ClaimedJob, has_failed: bool
     ) -> Task[P, R]:
         """After a failure, run_at is the time of the retry. A debounce excludes a run_after."""

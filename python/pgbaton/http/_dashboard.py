@@ -63,7 +63,7 @@ async def job(request: Request) -> Response:
         policy = next((q.policy for q in await client.list_queues() if q.queue == info.queue), None)
         if info.state == JobState.FAILED and info.finished_at is None:
             failed_at = (await client.get_dead_job(wanted)).failed_at
-    except (psycopg.errors.InsufficientPrivilege, UnknownJob):
+    except psycopg.errors.InsufficientPrivilege, UnknownJob:
         pass  # a role that only monitors this queue sees the job but not the reason
     except InvalidState:
         pass  # it was retried just now

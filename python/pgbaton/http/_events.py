@@ -28,7 +28,7 @@ class Events(StreamingResponse):
     The generator is closed in every case, which releases the jobs that it holds.
     """
 
-    def __init__(self, events: AsyncGenerator[bytes, None], stopping: asyncio.Event) -> None:
+    def __init__(self, events: AsyncGenerator[bytes], stopping: asyncio.Event) -> None:
         super().__init__(events, headers=HEADERS, media_type="text/event-stream")
         self._events = events
         self._stopping = stopping

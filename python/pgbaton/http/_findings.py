@@ -6,7 +6,7 @@ import json
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
-from typing import Any, TypeAlias
+from typing import Any
 
 from pgbaton._client.aio.client import AsyncClient
 from pgbaton.models import Finding
@@ -18,7 +18,7 @@ LEAST_GAP = 5
 MAX_INTERVAL = 2.0
 """Seconds. A longer refresh interval does not widen the gaps."""
 
-Read: TypeAlias = Callable[[Awaitable[list[Any]]], Awaitable[dict[str, Any]]]
+type Read = Callable[[Awaitable[list[Any]]], Awaitable[dict[str, Any]]]
 """Returns the rows of a call, or its error."""
 
 

@@ -56,7 +56,7 @@ async def causes_of(client: AsyncClient, job_id: int) -> list[Any] | None:
     """Why a job waits; None if the role may not ask or the job is gone."""
     try:
         causes = await client.wait_causes(job_id)
-    except (psycopg.errors.InsufficientPrivilege, UnknownJob):
+    except psycopg.errors.InsufficientPrivilege, UnknownJob:
         return None
     return [
         for_browser(

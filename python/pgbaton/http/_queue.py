@@ -93,7 +93,7 @@ async def listen(request: Request) -> Response:
     return Events(events_of(state, queue_of(request), capacity), state.gateway.stopping)
 
 
-async def events_of(state: State, queue: str, capacity: int) -> AsyncGenerator[bytes, None]:
+async def events_of(state: State, queue: str, capacity: int) -> AsyncGenerator[bytes]:
     if state.gateway.stopping.is_set():
         return
     hub = state.hub(queue)
@@ -150,7 +150,7 @@ async def finishing(request: Request, wanted: DeliveryId) -> AsyncIterator[int]:
     stream, held = found
     try:
         yield held.job.lease_token
-    except (InvalidState, LeaseLost, UnknownJob):
+    except InvalidState, LeaseLost, UnknownJob:
         hub.ended(stream, wanted.job_id, held.job.lease_token)
         raise
     hub.ended(stream, wanted.job_id, held.job.lease_token)

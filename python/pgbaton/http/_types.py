@@ -5,20 +5,18 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from pgbaton.http._responses import members, number, read_object
 
-T = TypeVar("T")
-U = TypeVar("U")
 Schema = dict[str, Any]
 
 
 @dataclass(frozen=True)
-class Type(Generic[T]):
+class Type[T]:
     """A JSON value. `parse` takes the name to use in errors, and raises HTTPException."""
 
     schema: Schema
@@ -28,7 +26,7 @@ class Type(Generic[T]):
         """Documents constraints that the database enforces, with its own errors and hints."""
         return Type(self.schema | constraints, self.parse)
 
-    def converted(self, convert: Callable[[T], U]) -> Type[U]:
+    def converted[U](self, convert: Callable[[T], U]) -> Type[U]:
         return Type(self.schema, lambda name, value: convert(self.parse(name, value)))
 
     def or_null(self) -> Type[T | None]:
@@ -61,7 +59,7 @@ def matching(pattern: str, expected: str) -> Type[str]:
     return Type({"type": "string", "pattern": pattern}, parse)
 
 
-def array(item: Type[T]) -> Type[list[T]]:
+def array[T](item: Type[T]) -> Type[list[T]]:
     """A list. Errors number its entries from 1, as those of the SQL functions do."""
 
     def parse(name: str, value: Any) -> list[T]:
@@ -115,7 +113,7 @@ class Object:
 
 
 @dataclass(frozen=True)
-class Parameter(Generic[T]):
+class Parameter[T]:
     """A query parameter or header."""
 
     name: str
@@ -136,7 +134,7 @@ def integer_parameter(
     )
 
 
-def list_parameter(
+def list_parameter[T](
     name: str, description: str, item: Type[T], max_distinct: int | None = None
 ) -> Parameter[list[T]]:
     """A repeated parameter. With `max_distinct`, duplicates are dropped before counting."""
@@ -154,7 +152,7 @@ def list_parameter(
     return Parameter(name, array_of(item.schema) | limit, description, read)
 
 
-def header(name: str, description: str, kind: Type[T]) -> Parameter[T | None]:
+def header[T](name: str, description: str, kind: Type[T]) -> Parameter[T | None]:
     def read(request: Request) -> T | None:
         return kind.parse(name, request.headers[name]) if name in request.headers else None
 

@@ -6,7 +6,7 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from datetime import datetime, timedelta
-from typing import Any, TypeAlias
+from typing import Any
 
 import psycopg
 
@@ -30,7 +30,7 @@ BETWEEN = 60.0
 REFUSALS = ("42501", "PB009")
 
 
-Clock: TypeAlias = Callable[[], Awaitable[datetime]]
+type Clock = Callable[[], Awaitable[datetime]]
 """Returns the database's current time, which the dashboard uses as well."""
 
 
@@ -66,7 +66,7 @@ class History:
         return {"ages": changing_series(self._ages), "counts": changing_series(self._counts)}
 
 
-Series: TypeAlias = dict[str, deque[tuple[float, ...]]]
+type Series = dict[str, deque[tuple[float, ...]]]
 
 
 def remember(series: Series, queue: str, point: tuple[float, ...]) -> None:
@@ -115,7 +115,7 @@ class Watch:
         """The recorded history."""
         return self._history.series()
 
-    async def events(self) -> AsyncGenerator[bytes, None]:
+    async def events(self) -> AsyncGenerator[bytes]:
         """Yields the history, then each new snapshot. A slow reader skips snapshots."""
         new = asyncio.Event()
         self._pages.add(new)

@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from functools import lru_cache
 from operator import itemgetter
-from typing import Any, Literal, TypeVar, get_args, get_type_hints
+from typing import Any, Literal, get_args, get_type_hints
 
 import psycopg
 
@@ -248,23 +248,18 @@ class UnreadableJson:
         return f"the JSON cannot be read: {self.reason}"
 
 
-R = TypeVar("R")
-J = TypeVar("J", bound=ClaimedJob)
-E = TypeVar("E", bound=StrEnum)
-
-
 def job_state(value: Any) -> JobState:
     return _member(JobState, value)
 
 
-def read_rows(kind: type[R], columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> list[R]:
+def read_rows[R](kind: type[R], columns: Sequence[str], rows: Sequence[tuple[Any, ...]]) -> list[R]:
     """Rows as objects of `kind`; columns it does not have a field for are left out."""
     # mypy does not see that a class is hashable.
     read = _reader(kind, tuple(columns))  # type: ignore[arg-type]
     return [read(row) for row in rows]
 
 
-def job_maker(kind: type[J]) -> Callable[[Sequence[Any]], J]:
+def job_maker[J: ClaimedJob](kind: type[J]) -> Callable[[Sequence[Any]], J]:
     """Makes jobs from the values of their fields. The __init__ of a frozen dataclass takes four
     times as long, so they are filled as objects of a subclass that is not frozen."""
     thawed = {"__slots__": (), "__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
@@ -319,6 +314,6 @@ def elapsed(since: datetime, until: datetime) -> timedelta:
     return until.astimezone(UTC) - since.astimezone(UTC)
 
 
-def _member(enum: type[E], value: Any) -> E:
+def _member[E: StrEnum](enum: type[E], value: Any) -> E:
     """Decodes an enum: psycopg has no loader for ours and passes their binary form through."""
     return enum(value.decode() if isinstance(value, bytes) else value)

@@ -25,7 +25,7 @@ def _class(module: str, name: str, package: str = "pyspark.sql", base: type = ob
     """A class of the package, or an empty one to inherit from and test against."""
     try:
         return getattr(import_module(f"{package}.{module}"), name)
-    except (ModuleNotFoundError, AttributeError):
+    except ModuleNotFoundError, AttributeError:
         return type(name, (base,), {"__module__": __name__})
 
 

@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from difflib import get_close_matches
-from typing import Literal, TypeAlias
+from typing import Literal
 
-Use: TypeAlias = Literal["read", "readStream", "write", "writeStream"]
+type Use = Literal["read", "readStream", "write", "writeStream"]
 
 BOTH_READS: tuple[Use, ...] = ("read", "readStream")
 BOTH_WRITES: tuple[Use, ...] = ("write", "writeStream")

@@ -7,7 +7,6 @@ import logging
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TypeAlias
 
 from pyspark.errors import AnalysisException
 from pyspark.sql import Column, DataFrame
@@ -34,7 +33,7 @@ from pgbaton._serde.arguments import argument, instant
 from pgbaton._util.safe_log import SafeLog
 from pgbaton.spark._compat import split_sort_order
 
-ColumnOrName: TypeAlias = Column | str
+type ColumnOrName = Column | str
 log = SafeLog(logging.getLogger("pgbaton.spark"))
 
 # Types that Spark formats the same way as a map key and as a value.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Coroutine
 from contextlib import asynccontextmanager
-from typing import Any, LiteralString, TypeVar
+from typing import Any, LiteralString
 
 import psycopg
 from psycopg.pq import TransactionStatus
@@ -14,8 +14,6 @@ from pgbaton._client.aio.connections import DriverAdapter as AsyncDriverAdapter
 from pgbaton._client.producers import producer_of
 from pgbaton._client.sync.connections import DriverAdapter
 from pgbaton.client import AsyncClient, Client
-
-T = TypeVar("T")
 
 
 class Target:
@@ -77,12 +75,12 @@ def target_of(to: Any) -> Target:
     return Target(client)
 
 
-def answer(to: Any, work: Coroutine[Any, Any, T]) -> Any:
+def answer[T](to: Any, work: Coroutine[Any, Any, T]) -> Any:
     """The result of the work, or an awaitable if the target is asynchronous."""
     return work if target_of(to).is_async else done(work)
 
 
-def done(work: Coroutine[Any, Any, T]) -> T:
+def done[T](work: Coroutine[Any, Any, T]) -> T:
     """Runs a coroutine that never suspends, without an event loop."""
     try:
         work.send(None)

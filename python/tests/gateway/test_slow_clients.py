@@ -150,7 +150,7 @@ def trickled(connection: socket.socket, drop: bytes) -> bool:
             connection.sendall(drop)
             if select.select([connection], [], [], 0.1)[0] and not connection.recv(1 << 16):
                 return True
-        except (ConnectionResetError, BrokenPipeError):
+        except ConnectionResetError, BrokenPipeError:
             return True
     return False
 

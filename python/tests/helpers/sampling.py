@@ -11,14 +11,12 @@ import os
 import random
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
-from typing import TypeVar
 
 import pytest
 
 SEED = int(os.environ.get("PGBATON_SEED") or 1)
 IS_PROOF = bool(os.environ.get("PGBATON_PROOF"))
 SMALLEST_SAMPLED_MATRIX = 8
-T = TypeVar("T")
 
 
 def seeded(name: str) -> random.Random:
@@ -26,7 +24,7 @@ def seeded(name: str) -> random.Random:
     return random.Random(f"{SEED} {name}")  # noqa: S311
 
 
-def sampled(cases: Sequence[T], count: int, name: str) -> Sequence[T]:
+def sampled[T](cases: Sequence[T], count: int, name: str) -> Sequence[T]:
     """For a matrix inside one test: `count` of its cases, or all of them in `make proof`."""
     return cases if IS_PROOF else seeded(name).sample(cases, min(count, len(cases)))
 

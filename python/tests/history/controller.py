@@ -203,7 +203,7 @@ class Controller:
             act = line.pop()
             try:
                 act()
-            except (psycopg.OperationalError, IndexError, ProcessLookupError):
+            except psycopg.OperationalError, IndexError, ProcessLookupError:
                 continue  # the server is still coming up from the last crash
             self.crashes[act.__name__] += 1
 

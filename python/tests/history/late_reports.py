@@ -164,7 +164,7 @@ class Run:
                 self.conn.execute(query.encode(), [job.id, token])
             else:
                 getattr(self.client, name)(job if interface == "client" else job.id, "1")
-        except (InvalidState, LeaseLost):
+        except InvalidState, LeaseLost:
             return False
         return True
 

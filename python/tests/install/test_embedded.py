@@ -405,7 +405,7 @@ def test_a_plain_user_runs_it_as_themselves(home: Path) -> None:
     shutil.copytree(PACKAGE_PARENT / "pgbaton", copy, ignore=shutil.ignore_patterns("__init__.py"))
     done = subprocess.run(
         # Only the standard library is needed, and our own venv may be out of that account's reach.
-        ["/usr/bin/python3", "-c", program],
+        [os.path.realpath(sys.executable), "-c", program],
         user=nobody.pw_uid, group=nobody.pw_gid, extra_groups=[], cwd=copy.parent,
         env={
             "PATH": os.environ["PATH"], "PGBATON_DATA": str(home),

@@ -89,9 +89,9 @@ class Refunded(Event, rename="kebab", tag=5 * "r"):
     history: list[int] = []
 
 
-class Tree(msgspec.Struct, Generic[T], frozen=True, cache_hash=True):
+class Tree(msgspec.Struct, Generic[T], frozen=True, cache_hash=True):  # noqa: UP046
     leaf: T
-    children: "tuple[Tree[T], ...]" = ()
+    children: tuple[Tree[T], ...] = ()
 
 
 class Lines(Tree[Line]):
@@ -145,14 +145,14 @@ class Later(pydantic.BaseModel, extra="allow", frozen=True):
     amount: Decimal
 
 
-class Page(pydantic.BaseModel, Generic[T]):
+class Page(pydantic.BaseModel, Generic[T]):  # noqa: UP046
     items: list[T]
 
 
 @pydantic.dataclasses.dataclass
 class Checked:
     size: int = pydantic.Field(default=1, gt=0)
-    last: "Last | None" = None
+    last: Last | None = None
 
 
 class Last(NamedTuple):

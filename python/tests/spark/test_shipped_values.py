@@ -66,7 +66,7 @@ def test_a_class_that_cannot_arrive_whole_is_refused():
             return member
 
     class Order(msgspec.Struct):
-        customer: "Unknown"  # noqa: F821
+        customer: Unknown  # noqa: F821
 
     for kind in (Unit, Order):
         with pytest.raises(pickle.PicklingError, match=f"{kind.__name__}.*module that you ship"):

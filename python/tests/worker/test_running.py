@@ -380,7 +380,7 @@ def test_the_health_endpoint_answers(dsn: str, client: Client, free_port: int) -
 def is_open(port: int) -> bool:
     try:
         ask(port, "/healthz")
-    except (urllib.error.URLError, ConnectionError):
+    except urllib.error.URLError, ConnectionError:
         return False
     return True
 

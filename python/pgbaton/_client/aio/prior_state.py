@@ -10,14 +10,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from datetime import datetime, timedelta
-from typing import Any, TypeAlias
+from typing import Any
 
 import psycopg
 
 from pgbaton._client.aio.client import AsyncClient
 from pgbaton.models import QueueInfo, TenantInfo, TenantMode
 
-TenantLimits: TypeAlias = tuple[int | None, int | None, timedelta | None]
+type TenantLimits = tuple[int | None, int | None, timedelta | None]
 NO_LIMITS: TenantLimits = (None, None, None)
 
 

@@ -9,12 +9,10 @@ import socket
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from threading import Thread
-from typing import Any, TypeVar
+from typing import Any
 
 from pgbaton._runtime.handlers.hooks import Hooks
 from pgbaton._util.signals import is_main_thread, restart_system_calls
-
-T = TypeVar("T")
 
 
 class Application:
@@ -45,7 +43,7 @@ class Application:
     def forget(self, task: asyncio.Task[Any]) -> None:
         self._tasks.discard(task)
 
-    async def call(self, work: Coroutine[Any, Any, T]) -> T:
+    async def call[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Runs work in the application's loop. Call it from the control thread."""
         try:
             future = asyncio.run_coroutine_threadsafe(work, self.loop)
@@ -55,7 +53,7 @@ class Application:
         return await asyncio.wrap_future(future)
 
 
-def run_loop(work: Coroutine[Any, Any, T], has_stragglers: Callable[[], bool]) -> T:
+def run_loop[T](work: Coroutine[Any, Any, T], has_stragglers: Callable[[], bool]) -> T:
     """Like `asyncio.run`, which would wait for a handler that ignores its cancellation."""
     runner = asyncio.Runner()
     try:

@@ -6,14 +6,14 @@ import pickle
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from typing import Any, NoReturn, TypeAlias
+from typing import Any, NoReturn
 
 from pgbaton._runtime.frames import is_raised_by_us
 from pgbaton._runtime.jobs.run import Handler, RunningJob
 from pgbaton._runtime.outcomes import UNSTORED, Cancelled, Ruling, members_of, message_of
 from pgbaton._serde.codec import CodecError, Encode, Encoder
 
-Decode: TypeAlias = Callable[[RunningJob], Any]
+type Decode = Callable[[RunningJob], Any]
 """Returns the payload that a job's handler sees."""
 
 

@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 from types import TracebackType
-from typing import Any, TypeAlias
+from typing import Any
 
 from pgbaton._client.aio.client import AsyncClient
 from pgbaton._runtime import timing
@@ -28,9 +28,9 @@ from pgbaton._util.safe_log import SafeLog
 
 log = SafeLog(logging.getLogger("pgbaton.worker"))
 
-Surrounding: TypeAlias = AbstractContextManager[Any] | AbstractAsyncContextManager[Any]
-Around: TypeAlias = Callable[[RunningJob], Surrounding]
-Lifespan: TypeAlias = Callable[[], Surrounding]
+type Surrounding = AbstractContextManager[Any] | AbstractAsyncContextManager[Any]
+type Around = Callable[[RunningJob], Surrounding]
+type Lifespan = Callable[[], Surrounding]
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,8 +52,8 @@ class Failure:
     """The traceback as text, also of a handler in another process; empty if there is none."""
 
 
-Observer: TypeAlias = Callable[[Failure], Any]
-Timer: TypeAlias = Callable[[AsyncClient], Awaitable[float]]
+type Observer = Callable[[Failure], Any]
+type Timer = Callable[[AsyncClient], Awaitable[float]]
 """Awaited before the first claim, and again after the seconds that it returns."""
 
 

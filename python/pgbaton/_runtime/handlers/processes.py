@@ -113,7 +113,7 @@ class Child:
                     self.has_failed_setup = True
                 else:
                     pass_on(what, values)
-        except (EOFError, OSError):
+        except EOFError, OSError:
             self._process.join()
             if run.cancel_reason == "timeout":
                 with suppress(OSError):  # closed by a shutdown

@@ -33,7 +33,7 @@ class LogRelay:
             try:
                 while time.monotonic() < deadline and self._pipe.poll():
                     pass_on(*self._pipe.recv())
-            except (EOFError, OSError):
+            except EOFError, OSError:
                 return False
         return True
 

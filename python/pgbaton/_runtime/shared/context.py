@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from pgbaton._runtime.handlers.application import Application
 from pgbaton._runtime.handlers.routing import Handlers
@@ -16,8 +16,6 @@ from pgbaton._runtime.settings import Settings
 from pgbaton._runtime.shared.database import Database
 from pgbaton._runtime.shared.lifecycle import Lifecycle
 from pgbaton._runtime.shared.log import EventLog, describe
-
-T = TypeVar("T")
 
 
 class Context:
@@ -44,7 +42,7 @@ class Context:
         self.tasks: set[asyncio.Task[Any]] = set()
         self.error: BaseException | None = None
 
-    def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    def spawn[T](self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """A task that ends with the consumer. If it raises, the worker stops with that error."""
         task = asyncio.create_task(work)
         self.tasks.add(task)

@@ -7,7 +7,7 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from time import monotonic
-from typing import Any, TypeVar
+from typing import Any
 
 import psycopg
 from psycopg.errors import Diagnostic
@@ -35,7 +35,6 @@ from pgbaton._util.jitter import uniform
 from pgbaton._util.text import sentence
 from pgbaton.errors import IncompatibleServer
 
-T = TypeVar("T")
 DSN_LOG_INTERVAL = 10.0
 """Seconds between two warnings about a dsn function that keeps failing."""
 MISSING = (
@@ -97,7 +96,7 @@ class Database(OwnConnection):
                 self._call_began = None
                 self._deadline.clear()
 
-    async def retrying(
+    async def retrying[T](
         self,
         call: Callable[[], Awaitable[T]],
         until: asyncio.Event | None = None,
@@ -126,7 +125,7 @@ class Database(OwnConnection):
                     self._log.worker(logging.INFO, "found database", "can use the database again")
                 return result
 
-    async def first_call(self, call: Callable[[], Awaitable[T]]) -> T:
+    async def first_call[T](self, call: Callable[[], Awaitable[T]]) -> T:
         """Raises any error as a misconfiguration, unless a server was reached and then lost."""
         try:
             return await call()

@@ -33,7 +33,7 @@ def row_id(df: DataFrame, given: ColumnOrName | Sequence[ColumnOrName]) -> Colum
     fields = df.select(*columns).schema.fields
     if not columns or len(fields) != len(columns):
         raise ValueError(f"id is {given!r}: name each column that identifies a row")
-    texts = list(map(_text, columns, fields))
+    texts = list(map(_text, columns, fields, strict=True))
     text = texts[0]
     if len(texts) > 1:
         text = F.when(F.concat(*texts).isNotNull(), F.to_json(F.array(*texts)))

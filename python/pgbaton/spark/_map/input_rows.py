@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import re
 from collections.abc import Callable
-from typing import TypeVar
 
 from pyspark.errors import PySparkException
 from pyspark.sql import DataFrame
@@ -21,7 +20,6 @@ from pgbaton.spark._rows import ORDER, PREFIX, ROW, TIE, Wanted, job_rows
 LOST = re.compile(r"CHECKPOINT_RDD_BLOCK_ID_NOT_FOUND|Checkpoint block \S+ not found")
 MOST_LOSSES = 3  # during one step
 log = SafeLog(logging.getLogger("pgbaton.spark"))
-T = TypeVar("T")
 
 
 class InputRows:
@@ -51,7 +49,7 @@ class InputRows:
         self._bad_rows = bad_rows
         self._refused: dict[bytes, str] = {}
 
-    def use(self, step: Callable[[DataFrame], T]) -> T:
+    def use[T](self, step: Callable[[DataFrame], T]) -> T:
         """Runs a repeatable step on the rows, and computes them again if an executor lost some.
 
         Raises:

@@ -177,7 +177,7 @@ def map_rows(
     for name, flag in (flags | {"count_pauses": count_pauses}).items():
         with argument(name):
             boolean(flag)
-    if on_bad_rows not in get_args(OnBadRows):
+    if on_bad_rows not in get_args(OnBadRows.__value__):
         raise ValueError(f'on_bad_rows is "{on_bad_rows}": pass "fail" or "aside"')
     most_failures, share = _failure_limits(stop_after_failures)
     _check_limits(max_calls, stall_timeout)
@@ -309,7 +309,7 @@ def _check_arguments(
     is_names = isinstance(payload, list | tuple) and all(isinstance(n, str) for n in payload)
     if payload is not None and not (is_names and payload):
         raise TypeError(f"payload is {payload!r}: pass a list of one or more column names")
-    if on_changed_row not in get_args(OnChangedRow):
+    if on_changed_row not in get_args(OnChangedRow.__value__):
         modes = '"sync", "rerun", "fail" or "keep"'
         raise ValueError(f'on_changed_row is "{on_changed_row}": pass {modes}')
     if reserved := [name for name in RESERVED if name in options]:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any, TypeAlias
+from typing import Any
 
 import psycopg
 from psycopg import errors
@@ -15,7 +15,7 @@ from pgbaton.client import Client
 from pgbaton.errors import KeyRequired, NotPermitted, UnknownQueue
 from pgbaton.spark._dsn import Target
 
-Rate: TypeAlias = int | tuple[int, timedelta]
+type Rate = int | tuple[int, timedelta]
 # With a queue's usual 20, one row that always raises would hold the call for two hours.
 MAX_ATTEMPTS = 10
 # Rows arrive all at once and wait their turn, which is no reason for an alarm.

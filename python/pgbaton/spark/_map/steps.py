@@ -21,7 +21,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from pyspark.sql.types import ArrayType, LongType, StructType
 
@@ -35,7 +35,7 @@ from pgbaton.spark._work.values.worker import ResultCheck
 if TYPE_CHECKING:
     import pyarrow as pa
 
-OnChangedRow: TypeAlias = Literal["fail", "keep", "rerun", "sync"]
+type OnChangedRow = Literal["fail", "keep", "rerun", "sync"]
 SENDING = ("new", "edited", "forgotten", "overtaken", "unusable")
 """The steps that enqueue the row, named for the reason."""
 NEW, EDITED, FORGOTTEN, OVERTAKEN, UNUSABLE = SENDING
@@ -122,7 +122,7 @@ class StepFinder:
         matches = (self._match_latest if is_sync else self._match)(connection, rows)
         values: list[Values] = []
         if self.changes is not None:
-            values = list(map(Values, rows["payload"], rows["key"], rows["tag"]))
+            values = list(map(Values, rows["payload"], rows["key"], rows["tag"], strict=True))
             self._compare(connection, self.changes, matches, values)
         found = []
         for n, (match, rounds) in enumerate(zip(matches, rows["rounds"], strict=True)):
@@ -138,7 +138,7 @@ class StepFinder:
 
     def _match(self, connection: Connection, rows: dict[str, list[Any]]) -> list[Match]:
         jobs = self.jobs.look_up(connection, rows["dedup"], self.check_result is not None)
-        return list(map(Match, rows["id"], rows["dedup"], jobs))
+        return list(map(Match, rows["id"], rows["dedup"], jobs, strict=True))
 
     def _match_latest(self, connection: Connection, rows: dict[str, list[Any]]) -> list[Match]:
         """Without values to compare, a row keeps its job, even if another call has sent a later."""

@@ -37,7 +37,7 @@ def fault_of(kind: DataType | None, result: str | None) -> str | None:
         if is_object and all(one is None for one in value.values()):
             return f"{ALL_NULL}. It was {excerpt(result)}"
         fault = None if kind is None else next(_faults(value, kind, "result"), None)
-    except (RecursionError, ValueError):
+    except RecursionError, ValueError:
         fault = "it is nested too deeply, or has too long a number"
     return fault and f"{MISFIT}: {fault}. It was {excerpt(result)}"
 

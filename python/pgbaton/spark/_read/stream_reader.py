@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from psycopg import sql
 from psycopg.types.json import Jsonb
@@ -29,7 +29,7 @@ JOBS_PER_PARTITION = 50_000
 MOST_RANGES = 2**31 - 1
 # A position in the transaction order, as ended_jobs_offset returns it. Or a point between two
 # positions, {"from": …, "until": …, "last_id": …}: the jobs between them are read up to last_id.
-Offset: TypeAlias = dict[str, Any]
+type Offset = dict[str, Any]
 
 
 @dataclass(frozen=True)

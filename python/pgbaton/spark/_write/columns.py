@@ -138,7 +138,7 @@ def _literal(field: Field, chunk: pa.RecordBatch) -> str | JsonArray:
         array = field.literal(values)
     except UnicodeDecodeError:
         raise BadColumn(f'column "{field.column}" holds bytes that are not UTF-8') from None
-    except (OverflowError, pa.ArrowInvalid):
+    except OverflowError, pa.ArrowInvalid:
         what = "a date or instant outside of the years 1 to 9999"
         raise BadColumn(f'column "{field.column}" holds {what}') from None
     if isinstance(array, str) and NUL in array:  # in a tag

@@ -8,7 +8,7 @@ import uuid
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from pyspark.sql import Column, DataFrame, SparkSession
 
@@ -31,9 +31,9 @@ from pgbaton.spark._write.protocol import (
 from pgbaton.spark._write.stage import QUERY_ID
 from pgbaton.spark._write.transports import stage_by_jdbc, stage_by_psycopg
 
-Method: TypeAlias = Literal["jdbc", "datasource"]
-CommitMode: TypeAlias = Literal["atomic", "slices"]
-OnBadRows: TypeAlias = Literal["fail", "aside"]
+type Method = Literal["jdbc", "datasource"]
+type CommitMode = Literal["atomic", "slices"]
+type OnBadRows = Literal["fail", "aside"]
 
 
 @dataclass(frozen=True)
@@ -283,7 +283,7 @@ def _slice_rows(commit: str, wanted: Wanted) -> int | None:
 def _commit_slices(commits: list[Commit], cuts: list[Counts]) -> list[Counts]:
     """An error names the run, since the caller may not know its generated id."""
     try:
-        return list(map(slices.commit_slices, commits, cuts))
+        return list(map(slices.commit_slices, commits, cuts, strict=True))
     except BaseException as error:
         error.add_note(
             f'Some keys may be enqueued. To add the others, repeat run_id="{commits[0].run_id}".'

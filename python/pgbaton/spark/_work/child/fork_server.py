@@ -96,7 +96,7 @@ class Orphans:
             try:
                 while status.poll():
                     self._seconds[pid] = status.recv()
-            except (EOFError, OSError):
+            except EOFError, OSError:
                 if now > self._kill_at.setdefault(pid, now + self._seconds.get(pid, END_SECONDS)):
                     _signal(pid, signal.SIGKILL)
 
@@ -181,6 +181,6 @@ def _signal(group: int, number: int) -> bool:
     """Whether the group has a process."""
     try:
         os.killpg(group, number)
-    except (ProcessLookupError, PermissionError):
+    except ProcessLookupError, PermissionError:
         return False
     return True

@@ -9,9 +9,7 @@ from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
 from functools import partial
 from queue import SimpleQueue
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
 class HomeThread(threading.Thread):
@@ -29,7 +27,7 @@ class HomeThread(threading.Thread):
         while (call := self._calls.get()) is not None:
             call()
 
-    def call(self, work: Callable[[], T]) -> T:
+    def call[T](self, work: Callable[[], T]) -> T:
         """If this thread is busy, as with a hung handler, the caller does the work itself."""
         if not self.busy.acquire(blocking=False):
             return work()
@@ -54,13 +52,13 @@ class PausableLoop:
         self._wanted = asyncio.Event()
         self._task: asyncio.Task[Any]
 
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, work: Coroutine[Any, Any, T]) -> T:
         self._task = task = self._runner.get_loop().create_task(work)
         task.add_done_callback(lambda _: self._wanted.set())
         self._drive()
         return task.result()
 
-    async def paused(self, work: Callable[[], T]) -> T:
+    async def paused[T](self, work: Callable[[], T]) -> T:
         """Calls it in the loop's thread. No timeout of the loop can interrupt it."""
         outcome: Future[T] = Future()
         resumed = asyncio.get_running_loop().create_future()
@@ -91,7 +89,7 @@ class PausableLoop:
                 self._runner.run(self._wanted.wait())
 
 
-def _settle(outcome: Future[T], work: Callable[[], T]) -> None:
+def _settle[T](outcome: Future[T], work: Callable[[], T]) -> None:
     try:
         outcome.set_result(work())
     except BaseException as error:

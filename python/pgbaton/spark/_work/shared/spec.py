@@ -171,8 +171,10 @@ def check_option_names(function: Callable[..., Any], options: Mapping[str, Any])
 def _refusal(function: Callable[..., Any], *arguments: object) -> str | None:
     """Why the function does not take these arguments. A decorator may supply others."""
     try:
-        signature = inspect.signature(function, follow_wrapped=False, annotation_format=Format.FORWARDREF)
-    except (TypeError, ValueError):  # it has none that can be read
+        signature = inspect.signature(
+            function, follow_wrapped=False, annotation_format=Format.FORWARDREF
+        )
+    except TypeError, ValueError:  # it has none that can be read
         return None
     try:
         signature.bind(*arguments)

@@ -50,7 +50,7 @@ class ForkedProcess:
         """The process id, and then the exit code. If the server is gone, its own code counts."""
         try:
             return int(self._status.recv())
-        except (EOFError, OSError):
+        except EOFError, OSError:
             self._status.close()
             self.code = self._server.wait()
             return self.code

@@ -37,7 +37,7 @@ class DecimalLoader(JsonbLoader):
     def load(self, data: Buffer) -> Any:
         try:
             return _DECODER.decode(str(data[1:], self._encoding))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return super().load(data)
 
 
@@ -62,7 +62,7 @@ def typed(value: Any, kind: DataType, path: str) -> Any:
         if isinstance(kind, IntegralType):
             return _integer(value)
         return _SCALARS.get(kind.typeName(), _untyped)(value)
-    except (TypeError, ValueError, ArithmeticError):
+    except TypeError, ValueError, ArithmeticError:
         found = _JSON_TYPES[type(value)]
         raise Mismatch(f"{path} is {found} that cannot be read as {kind.simpleString()}") from None
 

@@ -34,7 +34,7 @@ def result_text(value: Any) -> JsonText:
     value = rows_as_dicts(value)
     try:
         text = _json(value)  # much faster, if it is plain JSON
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         try:
             text = _text(value)
         except RecursionError:
