@@ -10,8 +10,8 @@ left join pg_catalog.pg_index as i on c.oid = i.indexrelid
 cross join
     lateral (
         values
-        (1, pg_catalog.format('drop index concurrently if exists pgbaton.%I', w.name)),
-        (2, pg_catalog.format('create %s concurrently if not exists %I %s', w.kind, w.name, w.definition))
+            (1, pg_catalog.format('drop index concurrently if exists pgbaton.%I', w.name)),
+            (2, pg_catalog.format('create %s concurrently if not exists %I %s', w.kind, w.name, w.definition))
     ) as s (step, statement)
 where
     pg_catalog.strpos(coalesce(pg_catalog.pg_get_viewdef(h.oid), ''), w.script) = 0
