@@ -99,8 +99,8 @@ def test_the_deepest_payload_is_read_by_a_worker(client: Client) -> None:
 
 
 def test_a_payload_nested_thousands_of_levels_deep(client: Client, dsn: str) -> None:
-    """From Python nothing is sent; from SQL it is refused, or no worker in Python could read it."""
-    with pytest.raises(RecursionError):
+    """It is refused, since a worker might not be able to read it."""
+    with pytest.raises(PayloadTooLarge):
         client.enqueue_job("q", nested(5_000))
     with psycopg.connect(dsn) as conn, pytest.raises(psycopg.Error) as caught:
         conn.execute(

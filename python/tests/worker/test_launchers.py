@@ -85,8 +85,10 @@ def fork(job):
     is_ready = context.Event()
     def idle():
         is_ready.set()
-        for _ in range(9000):  # a loop in C would miss a signal that arrives between two sleeps
+        for _ in range(9000):
             time.sleep(0.01)
+            # Runs pending handlers. In a thread's child, CPython misses a signal between sleeps.
+            signal.pthread_sigmask(signal.SIG_BLOCK, [])
     child = context.Process(target=idle)
     child.start()
     if job.payload == signal.SIGINT:  # any fork hook would drop a KeyboardInterrupt
