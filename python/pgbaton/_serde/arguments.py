@@ -22,9 +22,10 @@ from uuid import UUID
 from pgbaton import _tenants
 from pgbaton._serde.json_text import JsonText, write
 
-type Json = Any
-type Interval = timedelta | str
-type Name = str | int | UUID
+# Public, so no type statements: programs may pass them to isinstance.
+Json = Any
+Interval = timedelta | str
+Name = str | int | UUID
 """A key, a tenant or a deduplication id. An integer or a UUID stands for its text."""
 
 
