@@ -29,7 +29,6 @@ PAGES = {
     "hooks": (DOCS / "worker.md").read_text("utf-8").split("## Hooks")[1]
     + (DOCS / "logging.md").read_text("utf-8"),
 }
-SENTRY_2 = sentry_sdk.consts.VERSION.startswith("2.")
 Page = Callable[[str], ModuleType]
 
 
@@ -157,9 +156,7 @@ class Reports(sentry_sdk.Transport):
         self.items += [item.payload.json for item in envelope.items]
 
     def spans(self, name):
-        """The root spans of that name, in the shape of a Sentry 2 trace context."""
-        if SENTRY_2:
-            return [t["contexts"]["trace"] for t in self.items if t.get("transaction") == name]
+        """The root spans of that name, with their plain attributes as `data`."""
         spans = [span for batch in self.items for span in batch.get("items", [])]
         return [
             span | {"op": data["sentry.op"], "data": data}
@@ -185,8 +182,7 @@ def test_sentry_is_told_of_final_failures_and_traces_go_on(
     transport = Reports()
     hooks.init_sentry("http://key@localhost/1", transport=transport, traces_sample_rate=1.0)
     try:
-        start = sentry_sdk.start_transaction if SENTRY_2 else sentry_sdk.start_span
-        with start(name="request") as request:
+        with sentry_sdk.start_span(name="request") as request:
             hooks.traced(look).enqueue(client, True)
         worker.run(burst=True)
         sentry_sdk.flush()
@@ -199,5 +195,5 @@ def test_sentry_is_told_of_final_failures_and_traces_go_on(
     attempts = transport.spans("look")
     assert sorted(span["data"]["messaging.message.retry.count"] for span in attempts) == [0, 1]
     assert {(span["trace_id"], span["op"], span["status"]) for span in attempts} == {
-        (request.trace_id, "queue.process", "internal_error" if SENTRY_2 else "error")
+        (request.trace_id, "queue.process", "error")
     }
