@@ -183,7 +183,7 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         [PLAIN, claim(), COMPLETE],
         1,
     ),
-    "an idle worker": (f"{STANDARD}; {SHORT_LEASE}", IDLE_CYCLE, 1),
+    "an idle worker": (f"{WITH_LABELS}; {SHORT_LEASE}", IDLE_CYCLE, 1),
     "announced jobs": (f"{WITH_LABELS}; {SHORT_LEASE}", ANNOUNCED_CYCLE, 1),
     "announced jobs with keys": (f"{FIFO}; {SHORT_LEASE}", ANNOUNCED_CYCLE, 1),
     "announced jobs of a tenant with limits": (
