@@ -22,7 +22,7 @@ from uuid import UUID
 from pgbaton import _tenants
 from pgbaton._serde.json_text import JsonText, write
 
-# Public, so no type statements: programs may pass them to isinstance.
+# Public, so no type statements: programs may inspect them at run time.
 Json = Any
 Interval = timedelta | str
 Name = str | int | UUID
