@@ -10,12 +10,13 @@ import psycopg
 from django import db
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
-from django.db import DEFAULT_DB_ALIAS, close_old_connections, connections, transaction
+from django.db import DEFAULT_DB_ALIAS, connections, transaction
 from psycopg.conninfo import make_conninfo
 from psycopg.rows import tuple_row
 
 from pgbaton._client.drivers import combined
 from pgbaton._connection.policy import Dsn, WithRole
+from pgbaton._runtime.handlers.django_process import fresh_connections
 from pgbaton._serde.codec import Encode
 from pgbaton.client import Client, Pool
 from pgbaton.django._lazy_queues import MIGRATING, MigrationClient
@@ -57,12 +58,12 @@ def client(using: str = DEFAULT_DB_ALIAS, *, encode: Encode | None = None) -> Cl
 def close_connections(job: ClaimedJob) -> Iterator[None]:
     """A hook around each attempt: closes the connections of its thread that Django would close
     after a request. Pass it to `Worker.around` if handlers use Django's models.
+
+    A transaction that the handler leaves open is rolled back. If the handler returned, its job
+    then fails permanently.
     """
-    close_old_connections()
-    try:
+    with fresh_connections():
         yield
-    finally:
-        close_old_connections()
 
 
 class ThreadsConnection:

@@ -30,6 +30,7 @@ from django.utils.module_loading import import_string
 
 from pgbaton._client.switches import missing_switch
 from pgbaton._runtime.handlers.application import post
+from pgbaton._runtime.handlers.django_transactions import no_transaction_left
 from pgbaton._runtime.handlers.hooks import Failure
 from pgbaton._runtime.handlers.offloading import track_offloading, wait_for_offloaded
 from pgbaton._runtime.handlers.stacks import task_locator
@@ -426,10 +427,11 @@ class PgbatonBackend(BaseTaskBackend):
                 raise Snooze(timedelta(0))  # this worker waits instead of the job
             raise Snooze(UNKNOWN_TASK_DELAY)
         result = self._running(job)
-        task_started.send_robust(sender=type(self), task_result=result)
         context = [TaskContext(task_result=result)] if result.task.takes_context else []
-        call = _call_of(result.task, job)
-        returned = normalize_json(call(*context, *result.args, **result.kwargs))
+        with no_transaction_left():  # before success is announced
+            task_started.send_robust(sender=type(self), task_result=result)
+            returned = _call_of(result.task, job)(*context, *result.args, **result.kwargs)
+        returned = normalize_json(returned)
         result_value(returned)  # what cannot be stored fails before success is announced
         if not (isinstance(job, RunningJob) and (job._run.is_lost or job._run.has_seen_cancel)):
             object.__setattr__(result, "_return_value", returned)

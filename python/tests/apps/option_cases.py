@@ -60,6 +60,11 @@ def query():
     return {"process": os.getpid(), "backend": connection.connection.info.backend_pid}
 
 
+@task(process=True)
+def leave_open():
+    connection.cursor().execute("begin")
+
+
 @task(process=True, max_attempts=1)
 def crash():
     os._exit(7)

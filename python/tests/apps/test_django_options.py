@@ -387,6 +387,11 @@ class TestHandlerOptions:
         assert first["process"] == second["process"] != worker.pid
         assert first["backend"] != second["backend"]
 
+    def test_a_transaction_that_a_process_leaves_open_fails_its_job(self, cases):
+        job = cases.run("leave_open")
+        assert (job.state, job.attempt) == ("failed", 1)
+        assert "open transaction" in job.error_message
+
     def test_a_crash_and_a_failed_setup_cost_one_attempt_each(self, cases, project):
         assert "exited with code 7" in cases.run("crash").error_message
         (project / "broken").touch()

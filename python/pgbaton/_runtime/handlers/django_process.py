@@ -47,22 +47,30 @@ class DjangoSetup:
 
 @contextmanager
 def fresh_connections() -> Iterator[None]:
-    """Closes the connections that Django would close before and after a request."""
-    _close_old_connections()
-    try:
+    """Closes the connections that Django would close before and after a request, and those that
+    are in a transaction.
+
+    Raises:
+        Fail: the block returned with an open transaction.
+    """
+    if not _is_set_up():
         yield
+        return
+    from django.db import close_old_connections
+
+    from pgbaton._runtime.handlers import django_transactions as transactions
+
+    for wrapper in transactions.open_transactions():  # left by a failure hook
+        transactions.discard(wrapper)
+    close_old_connections()
+    try:
+        with transactions.no_transaction_left():
+            yield
     finally:
-        _close_old_connections()
+        close_old_connections()
 
 
 def _is_set_up() -> bool:
     """It does not import Django."""
     apps = getattr(sys.modules.get("django.apps"), "apps", None)
     return apps is not None and bool(apps.ready)
-
-
-def _close_old_connections() -> None:
-    if _is_set_up():
-        from django.db import close_old_connections
-
-        close_old_connections()
