@@ -7,6 +7,7 @@ create a queue themselves, with settings of their own.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from inspect import signature
 from typing import Any
 
 from pgbaton._client.calls import Required, Rows
@@ -18,6 +19,7 @@ MIGRATING: dict[str, Queues] = {}
 """The queues of each database that is being migrated, with their settings."""
 MODES = ("fifo_mode", "tenant_mode")
 """The options that are passed to `set_fifo_mode` and `set_tenant_mode`."""
+OPTIONS = {*signature(Client.create_queue).parameters, *MODES} - {"self", "queue"}
 
 
 class MigrationClient(Client):

@@ -11,7 +11,7 @@ from django.utils.module_loading import import_string
 
 from pgbaton import install
 from pgbaton.django._connections import client, problem_of
-from pgbaton.django._lazy_queues import MIGRATING, create_missing
+from pgbaton.django._lazy_queues import MIGRATING, Queues, create_missing
 
 BACKEND = "pgbaton.django.tasks.PgbatonBackend"
 
@@ -22,17 +22,18 @@ def create_queues_on_use(using: str) -> None:
         MIGRATING[using] = queues_of(using)
 
 
-def create_missing_queues(using: str) -> None:
-    """Creates missing queues and leaves existing ones unchanged."""
+def create_missing_queues(using: str) -> Queues:
+    """Returns all queues of the settings, or none if `migrate` is not responsible for them."""
     MIGRATING.pop(using, None)
     wanted = queues_of(using)
     if not wanted or problem_of(using) or not router.allow_migrate(using, "pgbaton"):
-        return
+        return {}
     wrapper = connections[using]
     wrapper.ensure_connection()
     if install.installed(wrapper.connection) is None:  # migrated backwards, or faked
-        return
+        return {}
     create_missing(client(using), wanted)
+    return wanted
 
 
 def queues_of(using: str) -> dict[str, Mapping[str, Any]]:

@@ -20,9 +20,15 @@ from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._serde.arguments import argument
 from pgbaton._util.safe_log import SafeLog
 from pgbaton._worker_internals import WorkerInternals
-from pgbaton.django._connections import close_connections, dsn_of, pool_sizes, problem_of
-from pgbaton.django._ignored import lines_for_worker
+from pgbaton.django._connections import (
+    close_connections,
+    dsn_of,
+    migrate_command,
+    pool_sizes,
+    problem_of,
+)
 from pgbaton.django._options import DECLARED, TaskFields, handler_options, job_of
+from pgbaton.django._queues import queues_of
 from pgbaton.django.tasks import PgbatonBackend, is_unknown
 from pgbaton.schedules import add_timer, schedules_of
 from pgbaton.tasks import signature_of
@@ -63,6 +69,11 @@ def make_worker(
             queue: n for queue, n in own.items() if queue in wanted or not queues
         }
     options = {"dsn": dsn_of(ours.database), **configured, **options}
+    if options.get("create_queues") and any(map(queues_of(ours.database).get, wanted)):
+        raise ValueError(
+            "create_queues would ignore the queues' options in TASKS: leave it out, since"
+            f" {migrate_command(ours.database)} creates them"
+        )
     for_all = {name: options.pop(name) for name in FOR_ALL_TASKS if name in options}
     if closes_connections:
         _fit_to_pool(options, wanted)
@@ -145,13 +156,6 @@ def _refuse_if_declared_late(path: str) -> None:
             f"{path} has {' and '.join(missed)}, which a worker must know at its start: import it"
             " in an app's tasks.py"
         )
-
-
-def warn_of_ignored_settings(worker: Worker, using: str) -> None:
-    internals = WorkerInternals(worker)
-    creates = internals.handlers.queues if internals.settings.create_queues else ()
-    for line in lines_for_worker(using, internals.dsn or "", creates):
-        log.warning("%s", line)
 
 
 def _add_schedules(worker: Worker, task: TaskFields[..., Any]) -> None:

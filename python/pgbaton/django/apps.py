@@ -12,7 +12,7 @@ from django.db.models.signals import post_migrate, pre_migrate
 
 
 class PgbatonConfig(AppConfig):
-    """`migrate` installs or upgrades pgbaton, and creates the queues of the setting TASKS."""
+    """`migrate` installs or upgrades pgbaton, and sets up the queues of the setting TASKS."""
 
     name = "pgbaton.django"
     label = "pgbaton"
@@ -20,17 +20,17 @@ class PgbatonConfig(AppConfig):
 
     def ready(self) -> None:
         pre_migrate.connect(upgrade, sender=self)
-        post_migrate.connect(create_queues, sender=self)
-        checks.register(check_settings, checks.Tags.database)
+        post_migrate.connect(set_up_queues, sender=self)
+        checks.register(check_settings, "pgbaton")
         # `manage.py check` runs the checks of Django's tasks only once they are imported.
         import_module("django.tasks")
 
 
-def check_settings(databases: Any = None, **_: Any) -> list[checks.CheckMessage]:
-    """For `check --database` and `migrate`: names what has no effect in the TASKS setting."""
-    from pgbaton.django._ignored import check
+def check_settings(**_: Any) -> list[checks.CheckMessage]:
+    """Names what has no effect in the TASKS setting."""
+    from pgbaton.django._checks import check
 
-    return check(databases)
+    return check()
 
 
 def upgrade(using: str, plan: Any = None, verbosity: int = 1, **options: Any) -> None:
@@ -43,11 +43,11 @@ def upgrade(using: str, plan: Any = None, verbosity: int = 1, **options: Any) ->
     create_queues_on_use(using)
 
 
-def create_queues(sender: AppConfig, using: str, plan: Any = None, **_: Any) -> None:
-    """After `migrate`: creates the queues named in the TASKS setting, and compares the others."""
-    from pgbaton.django._ignored import report_after_migrate
+def set_up_queues(using: str, plan: Any = None, verbosity: int = 1, **_: Any) -> None:
+    """After `migrate`: creates the queues named in the TASKS setting, and applies their edits."""
+    from pgbaton.django._queue_options import apply_edits
     from pgbaton.django._queues import create_missing_queues
 
-    create_missing_queues(using)
-    if plan is not None:  # `flush` sends the signal too, after each TransactionTestCase
-        report_after_migrate(using)
+    queues = create_missing_queues(using)
+    if queues and plan is not None:  # `flush` sends the signal too, after each TransactionTestCase
+        apply_edits(using, queues, verbosity)

@@ -1,4 +1,4 @@
-"""`Job`, a model without a table that represents jobs in the admin and in permissions."""
+"""The app's models. Jobs and queues themselves are in the schema `pgbaton`."""
 
 from __future__ import annotations
 
@@ -34,3 +34,15 @@ class Job(models.Model):
         default_permissions = ("view",)
         permissions = (("operate_job", "Can retry and cancel jobs"),)
         base_manager_name = "objects"
+
+
+class QueueOptions(models.Model):
+    """The options that a queue had in TASKS at the last `migrate`, which applies only edits."""
+
+    queue: models.CharField[str, str] = models.CharField(max_length=63, primary_key=True)
+    options: models.JSONField[Any, Any] = models.JSONField()
+
+    class Meta:
+        """Only `migrate` writes it."""
+
+        default_permissions = ()

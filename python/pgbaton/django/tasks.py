@@ -10,7 +10,7 @@ from contextvars import ContextVar
 from copy import copy
 from dataclasses import FrozenInstanceError, fields, replace
 from datetime import datetime, timedelta
-from functools import lru_cache, partial
+from functools import partial
 from importlib import import_module
 from inspect import iscoroutinefunction, isfunction
 from typing import Any, Concatenate, Literal, Unpack, cast, overload
@@ -296,7 +296,7 @@ class PgbatonBackend(BaseTaskBackend):
     """Runs Django's tasks with pgbaton.
 
     In OPTIONS of the setting TASKS: `database`, the alias of the database with the jobs (default
-    `default`), and `queues`, what `create_queue` is given for a queue when `migrate` creates it,
+    `default`), and `queues`, each queue's arguments of `create_queue`, which `migrate` applies,
     for example `{"orders": {"policy": "fifo", "max_attempts": 5}}`, and `fifo_mode` and
     `tenant_mode`, as for `set_fifo_mode` and `set_tenant_mode`; `worker`, a function, or its
     dotted name, that is given the `Worker` of `pgbaton_worker` before it runs; `worker_options`,
@@ -336,16 +336,13 @@ class PgbatonBackend(BaseTaskBackend):
                 error.add_note(self._remedy(task.queue_name, function.removeprefix("set_")))
             raise
         object.__setattr__(result, "id", str(id))
-        if dedup_id := job.get("dedup_id"):
-            _warn_of_collision(self.alias, id, str(dedup_id), task.module_path)
         task_enqueued.send(type(self), task_result=result)
         return result
 
     def _remedy(self, queue: str, mode: str) -> str:
         return (
             f"In TASKS[{self.alias!r}]['OPTIONS']['queues'][{queue!r}], set {mode!r} to True, or to"
-            f" False for labels. Then {migrate_command(self.database)} prints the command that"
-            " applies it to this database."
+            f" False for labels. Then run {migrate_command(self.database)}."
         )
 
     def get_result(self, result_id: str) -> TaskResult[..., Any]:
@@ -620,20 +617,3 @@ def is_unknown(path: str) -> bool:
 
 def _unpickled(path: str, changes: dict[str, Any]) -> Any:
     return replace(import_string(path), **changes)
-
-
-@lru_cache(maxsize=1000)
-def _tasks_of_job(backend: str, job_id: int, dedup_id: str) -> set[str]:
-    """The tasks for which this process recently got that job."""
-    return set()
-
-
-def _warn_of_collision(backend: str, job_id: int, dedup_id: str, path: str) -> None:
-    paths = _tasks_of_job(backend, job_id, dedup_id)
-    paths.add(path)
-    if len(paths) > 1:
-        log.warning(
-            "%s share the dedup_id %s, so only one of them runs; use task_dedup_id to run each",
-            " and ".join(sorted(paths)),
-            dedup_id,
-        )

@@ -52,6 +52,7 @@ def test_migrate_installs_and_continues_after_an_install(other: Any) -> None:
     with other.cursor() as cursor:
         cursor.execute("select pgbaton.create_queue('q')")
         cursor.execute("delete from django_migrations where app = 'pgbaton'")
+        cursor.execute("drop table pgbaton_queueoptions")
     call_command("migrate", database="other", verbosity=0)  # it was installed without Django
     with other.cursor() as cursor:
         cursor.execute("select count(*) from pgbaton.list_queues()")

@@ -5,10 +5,9 @@ from __future__ import annotations
 import io
 import os
 import re
-import shlex
 import subprocess
 import sys
-from dataclasses import asdict, fields
+from dataclasses import asdict
 from datetime import timedelta
 from importlib import import_module
 from inspect import signature
@@ -17,7 +16,7 @@ from pathlib import Path
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from pgbaton import Client, IncompatibleServer, QueueInfo
+from pgbaton import Client, IncompatibleServer
 from pgbaton.install import installed
 
 pytestmark = pytest.mark.slow
@@ -83,11 +82,12 @@ def said(command, *arguments, **backends):
 
 def checked(**backends):
     """At the strictest level, where any other message would make the command fail."""
-    return said("check", "--database=other", "--fail-level=DEBUG", **backends)
+    return said("check", "--fail-level=DEBUG", **backends)
 
 
-def commands_in(text):
-    return re.findall(r"run: (python manage\.py .*)", text)
+def migrate(**options):
+    """With these options for the queue `default`."""
+    said("migrate", "pgbaton", "--database=other", default=backend({"default": options}))
 
 
 def project(folder, dsn, test=None, **settings):
@@ -115,58 +115,66 @@ def project(folder, dsn, test=None, **settings):
     )
 
 
-def test_every_option_of_a_queue_is_compared(site):
-    from pgbaton.django._ignored import OPTIONS
-
+def test_migrate_applies_every_edited_option(dsn, tmp_path):
     taken = signature(Client.create_queue).parameters.keys() - {"self", "queue"}
-    assert taken == set(OPTIONS) - {"fifo_mode", "tenant_mode"} == EVERY_OPTION.keys()
-    assert taken <= {field.name for field in fields(QueueInfo)}
-
-
-def test_the_commands_that_migrate_prints_apply_the_settings(dsn, tmp_path):
-    options = {"queues": {"default": EVERY_OPTION}}
-    run = project(tmp_path, dsn, TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": options}})
+    assert taken == EVERY_OPTION.keys()
     with Client(dsn) as client:
-        client.create_queue("default")
-        client.set_fifo_mode("default", False)
-        client.enqueue_job("default", singleton_key="k")  # must not prevent the new policy
-        before = client.list_queues()
-        migrated = run("python manage.py migrate --settings live")
-        assert migrated.returncode == 0, migrated.stderr
-        assert client.list_queues() == before
-        commands = commands_in(migrated.stderr)
-        assert len(commands) == 2  # the check at its start and its end say it only once
-        assert run("python manage.py migrate --check --settings live").returncode == 0
-        applied = run(" && ".join(commands))
-        assert applied.returncode == 0, applied.stderr
+        for options in ({"fifo_mode": False}, EVERY_OPTION):
+            tasks = {"default": {"BACKEND": BACKEND, "OPTIONS": {"queues": {"default": options}}}}
+            done = project(tmp_path, dsn, TASKS=tasks)(
+                "python -B manage.py migrate --settings live"
+            )
+            assert (done.returncode, done.stderr) == (0, "")
+            client.enqueue_job("default", singleton_key="k")  # must not prevent the new policy
         client.create_queue("new", **EVERY_OPTION)
         changed, new = map(asdict, client.list_queues())
+    assert "max_attempts" in done.stdout
     assert all(changed[option] == new[option] for option in EVERY_OPTION)
+
+
+def test_migrate_keeps_an_operators_change_until_that_option_is_edited(ours):
+    def stored():
+        [queue] = ours.list_queues()
+        return queue.max_attempts, queue.max_lanes
+
+    migrate()
+    migrate(max_attempts=5, max_lanes=5)
+    ours.update_queue("default", max_attempts=9)
+    migrate(max_attempts=5, max_lanes=5)
+    assert stored() == (9, 5)
+    migrate(max_attempts=5, max_lanes=6)
+    assert stored() == (9, 6)
+    migrate(max_attempts=1)
+    assert stored() == (1, 6)
 
 
 @pytest.mark.parametrize("enabled", [True, False])
 @pytest.mark.parametrize("mode", ["fifo_mode", "tenant_mode"])
-def test_a_mode_is_set_for_a_new_queue_and_compared_for_an_old_one(ours, mode, enabled):
+def test_a_mode_is_set_for_a_new_queue_and_for_an_old_one(ours, capsys, mode, enabled):
+    migrate()
     names = ("default", "new")
     default = backend({name: {mode: enabled} for name in names}, names=names)
     said("migrate", "pgbaton", "--database=other", default=default)
-    text = checked(default=default)
-    assert "'new'" not in text
-    assert f'client("other").set_{mode}("default", enabled={enabled})' in text
-    getattr(ours, f"set_{mode}")("default", enabled)
-    assert checked(default=default) == ""
+    modes = {
+        "fifo_mode": [(one.policy == "fifo", one.keys_are_labels) for one in ours.list_queues()],
+        "tenant_mode": [
+            (ours.get_tenant_mode(one.queue).has_tenants, one.tenants_are_labels)
+            for one in ours.list_queues()
+        ],
+    }
+    assert modes[mode] == [(enabled, not enabled)] * 2
+    assert capsys.readouterr().err == ""
 
 
-def test_each_place_names_the_difference(ours, capsys, caplog):
-    default = backend({"default": {"max_attempts": 1, "lease": "5 min"}})
-    assert checked(default=backend()) == ""
-    said("migrate", "pgbaton", "--database=other", default=default)
-    said("pgbaton_worker", "--burst", default=default)
-    for text in (capsys.readouterr().err, caplog.text, checked(default=default)):
-        assert "'default' has max_attempts=20 in the database, but max_attempts=1 in TASKS" in text
-        assert 'client("other").update_queue("default", max_attempts=1)' in text
-    assert said("check", default=default) == ""
-    assert ours.list_queues()[0].max_attempts == 20
+def test_the_first_migrate_names_a_difference_and_changes_nothing(ours, capsys):
+    ours.update_queue("default", max_attempts=7)
+    before = ours.list_queues()
+    differing = {"policy": "fifo", "max_attempts": None, "max_lanes": 1, "tenant_mode": False}
+    migrate(**differing, lease="5 min")
+    assert re.findall(r"keeps (\w+)=", capsys.readouterr().err) == list(differing)
+    assert ours.list_queues() == before
+    migrate(**differing | {"max_lanes": 2})
+    assert [(queue.max_attempts, queue.max_lanes) for queue in ours.list_queues()] == [(7, 2)]
 
 
 @pytest.mark.parametrize(
@@ -179,37 +187,43 @@ def test_each_place_names_the_difference(ours, capsys, caplog):
         ({"max_attempts": None}, {"max_attempts": None, "description": None}),
     ],
 )
-def test_equal_options_are_not_reported(ours, created, wanted):
+def test_equal_options_are_not_reported(ours, capsys, created, wanted):
     ours.create_queue("q", **created)
-    assert checked(default=backend({"q": wanted}, names=["q"])) == ""
+    said("migrate", "pgbaton", "--database=other", default=backend({"q": wanted}, names=["q"]))
+    assert capsys.readouterr().err == ""
+
+
+@pytest.mark.parametrize(("before", "after"), [("fifo", "standard"), ("short", "fifo")])
+def test_an_edit_that_the_queue_refuses_is_tried_again(ours, before, after):
+    from django.core.management import CommandError
+
+    migrate()
+    migrate(policy=before)
+    jobs = ours.enqueue_jobs("default", [{"singleton_key": "k"}] * 2)
+    with pytest.raises(CommandError, match="PB008"):
+        migrate(policy=after)
+    ours.cancel_jobs(job_ids=[job.job_id for job in jobs if job.job_id])
+    migrate(policy=after)
+    assert ours.list_queues()[0].policy == after
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "when"),
-    [("fifo", "standard", "no job waits"), ("short", "fifo", "no live jobs")],
+    ("edit", "cause"),
+    [
+        ({"max_attempts": None}, "cannot be set to None"),
+        ({"lease": 30}, "30 is not a duration"),
+        ({"retention": "soon"}, "soon"),
+        ({"policy": "lifo"}, "lifo"),
+    ],
 )
-def test_the_command_for_a_policy(ours, before, after, when):
-    ours.update_queue("default", policy=before)
-    default = backend({"default": {"policy": after}})
-    text = checked(default=default)
-    assert when in text
-    [command] = commands_in(text)
-    exec(shlex.split(command)[-1], {})  # noqa: S102
-    assert ours.list_queues()[0].policy == after
-    assert checked(default=default) == ""
+def test_an_invalid_edit_fails_and_changes_nothing(ours, edit, cause):
+    from django.core.management import CommandError
 
-
-def test_options_that_no_command_can_apply(ours):
-    ours.update_queue("default", **EVERY_OPTION)
-    unset = ("max_attempts", "backoff_schedule", "dead_letter_retention", "description")
-    invalid = {"lease": 30, "retention": "soon", "policy": "lifo", "max_lanes": "7"}
-    options = dict.fromkeys(unset) | invalid | {"retry_backoff": True}
-    text = checked(default=backend({"default": options}))
-    assert all(f"but {option}=None in TASKS" in text for option in unset)
-    assert text.count("cannot be set to None") == len(unset)
-    assert all(f"has an invalid {option} " in text for option in invalid)
-    [command] = commands_in(text)
-    assert '("default", retry_backoff=True)' in command
+    migrate()
+    before = ours.list_queues()
+    with pytest.raises(CommandError, match=f"'default'.*{cause}"):
+        migrate(fifo_mode=True, max_lanes=3, **edit)
+    assert ours.list_queues() == before
 
 
 @pytest.mark.parametrize(
@@ -233,7 +247,7 @@ def test_a_link_without_the_admin_is_named(ours):
 
     assert checked(default=backend(page="/jobs")) == ""
     with override_settings(INSTALLED_APPS=["pgbaton.django"]):
-        text = said("check", "--database=other", "--tag=database", default=backend(page="/jobs"))
+        text = said("check", "--tag=pgbaton", default=backend(page="/jobs"))
     assert "'page' is ignored" in text
 
 
@@ -244,29 +258,21 @@ def test_two_backends_that_share_a_queue(ours):
     assert "replace those of an earlier backend" in checked(default=second, later=first)
 
 
-def test_a_worker_that_creates_a_queue_says_that_it_ignores_the_options(ours, caplog):
-    default = backend({"q": {"max_attempts": 1}}, names=["q"])
-    assert checked(default=default) == ""  # migrate will create it
-    said("pgbaton_worker", "--burst", "--create-queues", default=default)
-    assert "create_queues ignores its options" in caplog.text
+def test_a_worker_creates_no_queue_that_has_options(ours):
+    from django.core.management import CommandError
+
+    default = backend({"q": {"max_attempts": 1}}, names=["q", "plain"])
+    with pytest.raises(CommandError, match="migrate --database other"):
+        said("pgbaton_worker", "--burst", "--create-queues", default=default)
+    said("pgbaton_worker", "--burst", "--create-queues", "--queue=plain", default=default)
+    assert [queue.queue for queue in ours.list_queues()] == ["default", "plain"]
 
 
-def test_the_messages_can_be_silenced(ours, caplog):
+def test_the_messages_can_be_silenced(ours):
     from django.test import override_settings
 
-    default = backend({"default": {"max_attempts": 1}})
-    with override_settings(SILENCED_SYSTEM_CHECKS=["pgbaton.I001"]):
-        said("pgbaton_worker", "--burst", default=default)
-        assert "max_attempts" not in checked(default=default) + caplog.text
-
-
-def test_a_role_that_may_not_list_queues_still_works(ours, caplog):
-    from django.db import connections
-
-    connections["other"].settings_dict["OPTIONS"] = {"assume_role": "pgbaton_worker"}
-    default = backend({"default": {"max_attempts": 1}})
-    said("pgbaton_worker", "--burst", default=default)
-    assert "max_attempts" not in checked(default=default) + caplog.text
+    with override_settings(SILENCED_SYSTEM_CHECKS=["pgbaton.I002"]):
+        assert checked(default=backend({"default": {"max_running": 1}})) == ""
 
 
 # Without migrations ------------------------------------------------------------------------------

@@ -15,7 +15,7 @@ from pgbaton._util.extras import MissingExtra
 from pgbaton._util.text import printable, sentence
 from pgbaton._worker_internals import WorkerInternals
 from pgbaton.django._connections import migrate_command, what_to_run
-from pgbaton.django._worker import backend_of, make_worker, warn_of_ignored_settings
+from pgbaton.django._worker import backend_of, make_worker
 from pgbaton.errors import IncompatibleServer, UnknownQueue
 
 # Options of Worker. One that is not given comes from OPTIONS["worker_options"].
@@ -98,7 +98,6 @@ class Command(BaseCommand):
         if is_service():  # call_command runs in the process of another program
             WorkerInternals(worker).own_process()
         using = backend_of(options["backend"]).database
-        warn_of_ignored_settings(worker, using)
         self.stdout.write(f"worker {worker.worker_id} runs", ending="\n")
         self.stdout.flush()
         try:
