@@ -5,14 +5,14 @@
 -- name: the schedule's name.
 -- cron: such as 0 9 * * MON-FRI. The day L is the last of the month, and the weekday TUE#1 its first Tuesday. It may
 -- also be @hourly, @daily, @midnight, @weekly, @monthly, @yearly, @annually, or an interval such as @every 90m, counted
--- from 1970-01-01 UTC. Each job's header pgbaton-scheduled-at holds its scheduled time.
+-- from 1970-01-01 UTC. Each job's header pgbaton-scheduled-at holds its scheduled time. A new expression may
+-- restrict the day or the weekday, but not both.
 -- time_zone: the zone of the expression's times.
+-- singleton_key: in a short, stately or exclusive queue, null stands for the schedule's name.
 -- missed_runs: what to enqueue for times that passed while nothing ran the schedule: coalesce (one job), skip (none
 -- that is over a minute late) or all (one each).
 -- expires_in: each job expires this long after its scheduled time, however late it was enqueued.
 -- The other parameters are as in enqueue_job, and apply to each job.
--- Sends the notice 01B02 if other schedules share its key in a short, stately or exclusive queue.
--- Sends the notice 01B08 if its cron expression is new and has both a day and a weekday, of which either is enough.
 -- Raises PB001, PB003, PB005, PB009, PB010, PB011, 22004 or 22023 (also for an unknown time zone, or an expression that
 -- never matches).
 create or replace function pgbaton.create_schedule(
@@ -47,13 +47,11 @@ declare
     v_options constant pgbaton.job_options := pgbaton._job_options(
         max_attempts, retry_delay, retry_backoff, backoff_schedule, keys_if_undelivered, headers
     );
-    v_schedule pgbaton.schedule := pgbaton._new_schedule(
+    v_schedule constant pgbaton.schedule := pgbaton._new_schedule(
         name, v_queue, cron, time_zone, payload, priority, singleton_key, job_type, tags, missed_runs, v_options,
         pgbaton._now(), expires_in
     );
 begin
-    v_schedule := pgbaton._store_schedule(v_schedule, 'operate');
-    perform pgbaton._notice_conflict(name, v_queue, pgbaton._now());
-    return v_schedule.next_run_at;
+    return (pgbaton._store_schedule(v_schedule, 'operate')).next_run_at;
 end;
 $$;

@@ -41,7 +41,10 @@ begin
     update pgbaton.schedule as s
     set last_run_at = v_schedule.last_run_at, last_job_id = v_schedule.last_job_id, last_error = null
     where s.name = v_schedule.name;
-    perform pgbaton._audit('run_schedule', v_queue, v_schedule.last_job_id, v_schedule.singleton_key, name);
+    perform pgbaton._audit(
+        'run_schedule', v_queue, v_schedule.last_job_id,
+        (select j.singleton_key from pgbaton.job as j where j.id = v_schedule.last_job_id), name
+    );
     return v_schedule.last_job_id;
 end;
 $$;

@@ -9,8 +9,6 @@
 -- job_types: not null for a caller that also runs the jobs; the elements do not matter, and there may be none. It then
 -- enqueues only the job that it declares, at the times of the current definition. With null, it enqueues the job of
 -- that definition.
--- Sends the notice 01B02 if other schedules share its key in a short, stately or exclusive queue.
--- Sends the notice 01B08 if its cron expression is new and has both a day and a weekday, of which either is enough.
 -- Raises PB001, PB003, PB005, PB009, PB010, PB011, 22004 or 22023.
 create or replace function pgbaton.declare_schedule(
     name text,
@@ -84,7 +82,6 @@ begin
         v_new.declared_at := v_now;
         v_schedule := pgbaton._store_schedule(v_new, 'enqueue');
     end if;
-    perform pgbaton._notice_conflict(name, v_queue, v_now);
     if job_types is not null then
         v_schedule.queue_id := v_queue.id;
         v_schedule.payload := payload;

@@ -367,3 +367,13 @@ as $$
     select n.queue, n.kind, concat_ws(' ', n.headline || '.', n.cause, n.error, n.detail, n.advice, n.action)
     from pgbaton._find_long_waits(pgbaton._now(), null) as n
 $$;
+
+-- Gives a schedule an expression without the checks for a new one, as an earlier version may have stored it.
+create or replace function tap.set_cron(name text, cron text)
+returns void
+language sql
+as $$
+    update pgbaton.schedule as s
+    set cron = set_cron.cron, next_run_at = pgbaton._cron_next(set_cron.cron, s.time_zone, pgbaton._now())
+    where s.name = set_cron.name
+$$;

@@ -38,7 +38,7 @@ begin
     if 7 = any (weekdays) then
         weekdays := weekdays || 0;  -- Sunday is 0 and 7
     end if;
-    -- As in cron, if both day and weekday are restricted, either one is enough.
+    -- Only stored schedules restrict both fields. As in cron, either one is then enough.
     is_either := left(v_fields[3], 1) <> '*' and left(v_fields[5], 1) <> '*';
     is_fixed := left(v_fields[1], 1) <> '*' and left(v_fields[2], 1) <> '*';
 end;

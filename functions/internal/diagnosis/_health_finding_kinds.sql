@@ -87,8 +87,6 @@ as $$
             'The last 15 jobs of a type took three times as long as usual.'),
         ('expired', 'info', false, null, null, null,
             'Jobs missed their deadline in the last day, without having failed.'),
-        ('conflicting schedules', null, null, null, 'list_schedules', null,
-            'Schedules share a key, and displace each other'),
         ('stale workers', null, null, null, 'list_workers', '{silent worker}',
             'A worker that holds jobs has stopped sending heartbeats'),
         ('ended leases', null, null, null, 'run_maintenance', null,

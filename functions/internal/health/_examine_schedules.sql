@@ -1,4 +1,4 @@
--- The checks of health() that find schedules whose jobs are not being enqueued. queue_ids: null for all queues.
+-- The check of health() that finds schedules whose jobs are not being enqueued. queue_ids: null for all queues.
 create or replace function pgbaton._examine_schedules(at timestamptz, queue_ids integer[])
 returns table (check_name text, is_warn boolean, is_bad boolean, detail text, findings pgbaton.finding[])
 language plpgsql stable
@@ -36,17 +36,6 @@ begin
         'Schedules whose last job was refused: ' || pgbaton._first_five(v_found.refused)
         || '. pgbaton.list_schedules() shows why.'
     ) end;
-    return next;
-
-    findings := null;
-    select 'conflicting schedules', count(*) > 0, coalesce(
-        'Schedules that share a key, so that a job of one displaces the others: '
-        || pgbaton._first_five(array_agg(c.description))
-        || '. Give each its own key, or use a singleton queue, where they take turns.',
-        'No schedules displace each other.'
-    ) into check_name, is_warn, detail
-    from pgbaton._schedule_conflicts(at, queue_ids) as c
-    where pgbaton._schedules_collide(c.names);
     return next;
 end;
 $$;

@@ -9,6 +9,9 @@ create or replace function pgbaton._run_queue_schedules(
 language plpgsql volatile
 as $$
 declare
+    v_policy constant pgbaton.queue_policy := (
+        select q.policy from pgbaton.queue as q where q.id = _run_queue_schedules.queue_id
+    );
     v_from_key constant bytea := pgbaton._key_order(place ->> 0);
     v_from_name constant text := place ->> 1;
     v_schedule record;
@@ -22,15 +25,19 @@ begin
     is_left := v_from_name is not null and exists (
         select from pgbaton.schedule as s
         where s.queue_id = _run_queue_schedules.queue_id and not s.is_paused and s.next_run_at <= at
-            and s.declared_at is null and (pgbaton._key_order(s.singleton_key), s.name) < (v_from_key, v_from_name)
+            and s.declared_at is null
+            and (pgbaton._key_order(pgbaton._schedule_key(s, v_policy)), s.name) < (v_from_key, v_from_name)
     );
     for v_schedule in
-        select s.name, s.singleton_key from pgbaton.schedule as s
+        select s.name, pgbaton._schedule_key(s, v_policy) as singleton_key from pgbaton.schedule as s
         where s.queue_id = _run_queue_schedules.queue_id and not s.is_paused and s.next_run_at <= at
             and s.declared_at is null
-            and (v_from_name is null or (pgbaton._key_order(s.singleton_key), s.name) >= (v_from_key, v_from_name))
+            and (
+                v_from_name is null
+                or (pgbaton._key_order(pgbaton._schedule_key(s, v_policy)), s.name) >= (v_from_key, v_from_name)
+            )
         -- Each key stays locked until commit, so take them in the order that producers use.
-        order by pgbaton._key_order(s.singleton_key), s.name
+        order by pgbaton._key_order(pgbaton._schedule_key(s, v_policy)), s.name
         for update skip locked
     loop
         if v_tried >= min_schedules and pgbaton._is_past(deadline) then

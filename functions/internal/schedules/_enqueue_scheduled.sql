@@ -7,17 +7,19 @@ as $$
 declare
     v_schedule pgbaton.schedule := schedule;
     v_queue pgbaton.queue;
+    v_key text;
 begin
     select q.* into strict v_queue from pgbaton.queue as q where q.id = schedule.queue_id;
+    v_key := pgbaton._key_of_run(schedule, v_queue);
     begin
-        perform pgbaton._check_key(v_queue, schedule.singleton_key);
-        v_schedule.last_job_id := pgbaton._queued_job(v_queue, schedule.singleton_key);
+        perform pgbaton._check_key(v_queue, v_key);
+        v_schedule.last_job_id := pgbaton._queued_job(v_queue, v_key);
         if v_schedule.last_job_id is null or pgbaton._expire_if_late(v_schedule.last_job_id) then
             v_schedule.last_job_id := pgbaton._next_job_id();
             perform pgbaton._add_job(
                 v_schedule.last_job_id, v_queue,
                 pgbaton._lane_id(v_queue, schedule.priority, schedule.job_type, schedule.tags), null, schedule.payload,
-                schedule.singleton_key, pgbaton._scheduled_options(schedule),
+                v_key, pgbaton._scheduled_options(schedule),
                 pgbaton._add_interval(schedule.next_run_at, schedule.expires_in)
             );
         end if;

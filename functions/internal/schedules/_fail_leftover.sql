@@ -8,9 +8,10 @@ language plpgsql volatile
 set lock_timeout = '200ms'
 as $$
 declare
+    v_key constant text := coalesce((pgbaton._live_span(job_id)).singleton_key, singleton_key);  -- see _reported_keys
     v_spans pgbaton.span[];
 begin
-    perform pgbaton._lock_keys(queue.id, array[singleton_key]);
+    perform pgbaton._lock_keys(queue.id, array[v_key]);
     if (pgbaton._live_span(job_id)).slot is null then  -- another worker was faster
         return false;
     end if;
@@ -31,7 +32,7 @@ begin
     if (pgbaton._live_span(job_id)).held_key is not null then
         perform pgbaton._release_failed_keys(array[job_id]);
     end if;
-    perform pgbaton._audit('report_leftovers', queue.name, job_id, nullif(singleton_key, ''), message);
+    perform pgbaton._audit('report_leftovers', queue.name, job_id, nullif(v_key, ''), message);
     return true;
 exception when lock_not_available then
     return false;

@@ -28,6 +28,10 @@ begin
                 where w.worker_id = r.worker_id
                 having count(*) > 0
             ) > v_now - lease - interval '2 minutes', true)
+    -- A key that is a schedule's name concerns only the workers of that schedule.
+    ) and not exists (
+        select from pgbaton.schedule as o
+        where (report).singleton_key = '' and o.name = (job).singleton_key and o.job_type <> all (job_types)
     -- Reports may still be about the payload before a correction.
     ) and not exists (
         select from pgbaton.job_correction as c

@@ -1,6 +1,6 @@
 -- Inserts or replaces a schedule, audits that, and returns it. To replace one, the caller must be allowed the action on
--- its queue, and only operators may replace one made by create_schedule. Only a new cron expression gets the
--- notice 01B08, because every deployment stores its schedules again. Raises PB009.
+-- its queue, and only operators may replace one made by create_schedule. Raises PB009, or 22023 for a day and
+-- a weekday in an expression that the schedule has not had.
 create or replace function pgbaton._store_schedule(wanted pgbaton.schedule, action text)
 returns pgbaton.schedule
 language plpgsql volatile
@@ -15,12 +15,12 @@ begin
     loop
         select s.* into v_old from pgbaton.schedule as s where s.name = wanted.name for no key update;
         exit when found;
+        perform pgbaton._refuse_day_and_weekday(wanted.cron);
         insert into pgbaton.schedule select (wanted).* on conflict on constraint schedule_pkey do nothing;
         if found then
             perform pgbaton._audit_change(v_call, v_queue, wanted.name, format(
                 'schedule "%s" created with cron "%s" in %s', wanted.name, wanted.cron, wanted.time_zone
             ));
-            perform pgbaton._notice_either_day(wanted.name, wanted.cron);
             return wanted;
         end if;
     end loop;
@@ -29,6 +29,10 @@ begin
             errcode = 'PB009',
             message = format('schedule "%s" exists, and you may not replace it', wanted.name),
             hint = 'Schedule names are shared by all queues. Choose another name.';
+    end if;
+    -- A rollback may restore an earlier definition.
+    if wanted.cron <> v_old.cron and (wanted.definitions[1] = any (v_old.definitions)) is not true then
+        perform pgbaton._refuse_day_and_weekday(wanted.cron);
     end if;
     update pgbaton.schedule as s
     set queue_id = wanted.queue_id, cron = wanted.cron, time_zone = wanted.time_zone,
@@ -46,9 +50,6 @@ begin
     perform pgbaton._audit_change(v_call, v_queue, wanted.name, format('schedule "%s": ', wanted.name) || c.change)
     from pgbaton._schedule_changes(v_old, v_stored) as c (change)
     where c.change is not null or action = 'operate';
-    if wanted.cron <> v_old.cron then
-        perform pgbaton._notice_either_day(wanted.name, wanted.cron);
-    end if;
     return v_stored;
 end;
 $$;

@@ -15,8 +15,6 @@ from pgbaton._util.safe_log import SafeLog
 CALLS = frozenset(
     {
         "act_on_jobs",
-        "create_schedule",
-        "declare_schedule",
         "enqueue_jobs",
         "pause_tenant",
         "reschedule_job",
@@ -25,15 +23,11 @@ CALLS = frozenset(
     }
 )
 """The calls that can send one, besides those with the argument expires_at."""
-SCHEDULE_CONFLICT = "01B02"
 NO_TENANT = "01B03"
 """A tenant's pause or limit misses jobs, because they have no tenant."""
 DUE_AFTER_DEADLINE = "01B06"
 OLD_PROGRESS = "01B07"
-DAY_OR_WEEKDAY = "01B08"
 _LOGGERS: dict[str | None, SafeLog] = {
-    SCHEDULE_CONFLICT: SafeLog(logging.getLogger("pgbaton.schedules")),
-    DAY_OR_WEEKDAY: SafeLog(logging.getLogger("pgbaton.schedules")),
     NO_TENANT: SafeLog(logging.getLogger("pgbaton.tenants")),
 }
 _jobs_log = SafeLog(logging.getLogger("pgbaton.jobs"))

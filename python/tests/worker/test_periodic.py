@@ -48,6 +48,16 @@ def test_an_old_worker_that_restarts_keeps_the_new_schedule(dsn, client):
     assert [one.cron for one in client.list_schedules()] == ["@yearly"]
 
 
+def test_tasks_without_keys_do_not_displace_each_other(dsn, client):
+    client.create_queue("nightly", policy="exclusive")
+    worker = Worker(dsn)
+    worker.add(*(task("nightly", name, schedule="@yearly")(lambda: None) for name in "ab"))
+    worker.run(burst=True)
+    for name in "abab":
+        client.run_schedule(f"nightly/{name}")
+    assert worker.run(burst=True).completed == 2
+
+
 @pytest.fixture
 def conn(dsn):
     with psycopg.connect(dsn, autocommit=True) as conn:

@@ -271,12 +271,6 @@ class OperatorCalls(Caller):
 
         The other parameters are as in enqueue_job, and apply to each job.
 
-        Sends the notice 01B02 if other schedules share its key in a short, stately or exclusive
-        queue.
-
-        Sends the notice 01B08 if its cron expression is new and has both a day and a weekday, of
-        which either is enough.
-
         Raises UnknownQueue, InvalidState, KeyRequired, NotPermitted, TooManyLanes,
         PayloadTooLarge, psycopg.errors.NullValueNotAllowed or
         psycopg.errors.InvalidParameterValue (also for an unknown time zone, or an expression
@@ -289,15 +283,14 @@ class OperatorCalls(Caller):
                 weekday TUE#1 its first Tuesday. It may also be @hourly, @daily, @midnight,
                 @weekly, @monthly, @yearly, @annually, or an interval such as @every 90m, counted
                 from 1970-01-01 UTC. Each job's header pgbaton-scheduled-at holds its scheduled
-                time.
+                time. A new expression may restrict the day or the weekday, but not both.
             time_zone (str): the zone of the expression's times. Default UTC.
             payload (Json | Default): any JSON value of up to 16 MB and 500 levels. None is the
                 JSON null. Default {}.
             priority (int): higher runs first (150 and 30 are usual for urgent and background
                 work); it orders keys, never jobs of one key. Default 100.
-            singleton_key (Name): required in a FIFO queue, where the jobs of a key run in
-                enqueue order. Up to 1024 bytes. A standard queue refuses it, unless
-                set_fifo_mode has declared keys labels.
+            singleton_key (Name): in a short, stately or exclusive queue, None stands for the
+                schedule's name.
             job_type (str): a label that workers can filter by. Default ''.
             tags (Iterable[str]): labels that workers can filter by; their order does not matter.
                 "tenant:NAME" needs set_tenant_mode. Default {}.

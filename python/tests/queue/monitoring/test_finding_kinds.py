@@ -155,8 +155,6 @@ NOTES = {
     "slower": "(select count(concat(add('q', 1), work('q', run => make_interval(secs => s))))"
     " from unnest(array_fill(1, '{30}') || array_fill(9, '{15}')) as s)",
     "expired": "enqueue_job('q', expires_in => '1 s'), elapse('1 minute')",
-    "conflicting schedules": "create_queue('one', 'exclusive'),"
-    " create_schedule('a', 'one', '0 0 * * *'), create_schedule('b', 'one', '0 0 * * *')",
     "stale workers": "add('q', 1), beat(), hold('q'), skip('2 days')",
     "ended leases": "add('q', 1), hold('q'), skip('2 days')",
     "clock": "skip('-1 hour')",

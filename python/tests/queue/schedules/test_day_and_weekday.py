@@ -1,33 +1,52 @@
-"""A cron expression with both a day and a weekday runs on either, and its user is told once."""
+"""A worker and the command refuse a new cron expression with both a day and a weekday."""
+
+import subprocess
+import sys
 
 import pytest
+from psycopg.errors import InvalidParameterValue
+from workers import Running, wait_until
 
-from pgbaton import Client
+from pgbaton import Client, Worker, task
 
+pytestmark = pytest.mark.slow
 
-@pytest.fixture(params=["create_schedule", "declare_schedule"])
-def notices_of(request, dsn, caplog):
-    """Stores a schedule through a new client, as each deployment does."""
-
-    def store(cron, **options):
-        caplog.clear()
-        with Client(dsn) as client:
-            client.create_queue("reports")
-            getattr(client, request.param)("monthly", "reports", cron, **options)
-        return [one.getMessage() for one in caplog.records if one.name == "pgbaton.schedules"]
-
-    return store
+CRON = "0 9 1-7 * tue"
 
 
-def test_each_new_expression_is_announced_once(notices_of):
-    [notice] = notices_of("0 9 1-7 * tue")
-    assert '"monthly" runs when either the day or the weekday of "0 9 1-7 * tue"' in notice
-    assert "TUE#1" in notice
-    assert notices_of("0 9 1-7 * tue") == []
-    assert notices_of("0 9 1-7 * tue", priority=5) == []
-    assert len(notices_of("0 9 L * fri")) == 1
+@pytest.fixture
+def client(dsn):
+    with Client(dsn) as client:
+        yield client
 
 
-def test_other_expressions_are_not_announced(notices_of):
-    for cron in ("0 9 * * tue#1", "0 9 L * *", "0 9 */2 * tue", "@weekly", "@every 1h"):
-        assert notices_of(cron) == []
+@pytest.fixture
+def worker(dsn):
+    worker = Worker(dsn)
+    worker.add(task("q", "monthly", schedule=CRON)(lambda: None))
+    return worker
+
+
+def test_a_worker_does_not_start(client, worker):
+    client.create_queue("q")
+    with pytest.raises(InvalidParameterValue, match="day and a weekday") as caught:
+        Running(worker).join()
+    assert "q/monthly" in caught.value.__notes__[0]
+
+
+def test_a_worker_that_waited_for_its_queue_stops(client, worker, monkeypatch, caplog):
+    monkeypatch.setattr("pgbaton.schedules._QUEUE_POLL", 0.05)
+    started = Running(worker)
+    wait_until(lambda: "waiting for queue" in caplog.text)
+    client.create_queue("q")
+    with pytest.raises(InvalidParameterValue, match="day and a weekday"):
+        started.join()
+
+
+def test_the_command_shows_the_other_forms(dsn, client):
+    client.create_queue("q")
+    command = [sys.executable, "-m", "pgbaton.cli", "schedule", "create", "s", "q", CRON]
+    done = subprocess.run([*command, "--dsn", dsn], capture_output=True, text=True, check=False)
+    assert done.returncode == 1
+    assert "TUE#1" in done.stderr
+    assert client.list_schedules() == []
