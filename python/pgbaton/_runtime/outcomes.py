@@ -49,9 +49,9 @@ log = SafeLog(logging.getLogger("pgbaton.worker"))
 
 MAX_MESSAGE = 8000
 LONG_NUMBER = re.compile(r"(?<!\d)\d{1000}|\d[eE][+-]?\d{3,}(?:[,\]}\s]|$)")
-WORK_DONE = "the handler's work was done"
-UNSTORED = f"{WORK_DONE}, but its result could not be stored"
-"""Also the note of an exception that was raised while a result was encoded."""
+UNSTORED = "the handler's work was done, but its result could not be stored"
+"""Also the note of an exception that was raised while a result was encoded. Such an exception fails
+its job permanently, and neither rules nor `around` hooks see it."""
 GAVE_UP = "the handler gave up"
 ASKED_FOR_RETRY = "the handler asked for a retry"
 CAUSED_BY = "; caused by "
@@ -123,17 +123,6 @@ class Fail(Exception):
         self.permanent = permanent
 
 
-class UnstorableResult(Fail):
-    """Fails a job whose handler succeeded and must not run again."""
-
-    @classmethod
-    def because(cls, error: Exception) -> UnstorableResult:
-        return cls(
-            f"{UNSTORED}: {str(error) or repr(error)}. Skip this job, since a retry would repeat"
-            " the work, and change what the handler returns"
-        )
-
-
 class Snooze(Exception):
     """Raised by a handler to defer the job. It keeps its position and uses no attempt.
 
@@ -201,7 +190,7 @@ class Completed:
     """The handler returned.
 
     The result is serialized immediately. Later changes to the object have no effect, and a result
-    that cannot be serialized fails this attempt instead of the report of many jobs.
+    that cannot be serialized fails this job instead of the report of many jobs.
     """
 
     result: JsonText | None = None
@@ -239,6 +228,8 @@ class Failed:
     """The members of an exception group decided it, and no rule for the group."""
     min_retry_in: Interval | None = field(default=None, kw_only=True)
     """Lengthens a shorter backoff."""
+    has_returned: bool = field(default=False, kw_only=True)
+    """The handler did its work, and only its result is at fault."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -284,15 +275,34 @@ def of_result(result: Any) -> Outcome:
         return NO_RESULT
     try:
         text = result_value(result)
-    except (ValueError, TypeError, RecursionError) as error:
+    except Exception as error:
         if inspect.iscoroutine(result):
             return Failed(NOT_AWAITED)
-        cause = str(error).removeprefix("not a JSON value: ")
-        return Failed(cleaned(f"the handler's result is not a JSON value: {cause}; {WORK_DONE}"))
+        cause = (_text_of(error) or repr(error)).removeprefix("not a JSON value: ")
+        return unstored(f"not a JSON value: {cause}")
     return Completed(None if text is None else JsonText(text))
 
 
+def unstored(cause: str) -> Failed:
+    """The outcome of a handler that returned, and must not run again."""
+    message = cleaned(f"{UNSTORED}: {cause}", ". A retry would repeat the work")
+    return Failed(message, is_permanent=True, has_returned=True)
+
+
+def is_unstored(error: BaseException) -> bool:
+    """Whether it was raised while a result was encoded."""
+    notes = vars(error).get("__notes__")
+    return isinstance(notes, list) and UNSTORED in notes
+
+
+def has_returned(outcome: Outcome) -> bool:
+    return isinstance(outcome, Completed) or (isinstance(outcome, Failed) and outcome.has_returned)
+
+
 def of_error(error: BaseException, rules: Rules | None = None) -> Outcome:
+    if is_unstored(error):
+        failed, kind = unstored(message_of(error)), type_name(type(error))
+        return replace(failed, report=_traceback(error), error=error, error_type=kind)
     if isinstance(error, Cancelled):
         return Stopped()
     if _is_group(error):
@@ -538,8 +548,6 @@ def _causes_of(error: BaseException) -> list[BaseException]:
 def _described(error: BaseException, text: str, with_place: bool) -> str:
     if isinstance(error, Retry | Fail):
         return cleaned(text)
-    if vars(error).get("__notes__") == [UNSTORED]:
-        text += f"; {UNSTORED}"
     name = name_of(type(error))
     frame = location_of(error) if with_place else None
     where = "" if frame is None else f" ({frame.filename}:{frame.lineno} in {frame.name})"

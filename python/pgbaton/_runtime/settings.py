@@ -43,8 +43,6 @@ class Settings:
     owns_process: bool = False
     """Whether pgbaton started the process for this worker, and may end it by force."""
     jsonb_loader: type[JsonbLoader] = JsonbLoader
-    retry_unstorable: bool = True
-    """Whether a job runs again if the server refuses its result."""
     keep_retry_stacks: bool = False
     """Whether keep_stacks includes a Retry that another exception caused."""
 

@@ -24,6 +24,7 @@ from pgbaton._runtime.outcomes import (
     Released,
     Stopped,
     Unstarted,
+    has_returned,
     is_plain_retry,
 )
 from pgbaton._runtime.reporting.reporter import REFUSALS
@@ -226,7 +227,7 @@ class Running:
         try:
             async with self._target.savepoint():
                 outcome = await self._outcome(run)
-                if not isinstance(outcome, Completed):
+                if not has_returned(outcome):
                     raise Undo
         except Undo:
             pass

@@ -106,10 +106,10 @@ def test_an_outcome_that_cannot_be_stored_fails_only_its_job(spark, dsn, conn, j
         rows = [(job, *each) for job, each in zip(sorted(held.open_ids), outcomes, strict=True)]
         settled = held.settle(spark.createDataFrame(rows, "id long, result string, error string"))
     assert settled == Settled(14, 0, 0, unstorable=6)
-    assert states(conn, "mail") == {"completed": 12, "retry": 8, "pending": 80}
-    errors = "select last_error from pgbaton.jobs where state = 'retry' order by id"
+    assert states(conn, "mail") == {"completed": 12, "failed": 6, "retry": 2, "pending": 80}
+    errors = "select last_error from pgbaton.jobs where last_error is not null order by id"
     *refused, with_nul, empty = [error for (error,) in conn.execute(errors)]
-    assert all(error.startswith("the result cannot be stored: ") for error in refused)
+    assert all(error.startswith("the handler's work was done") for error in refused)
     assert "secret" not in refused[0]
     assert (with_nul, empty) == ("a\\0b", "no error message")
 
@@ -123,7 +123,13 @@ def test_a_key_batch_ends_at_its_unstorable_result_or_error(spark, dsn, conn, jo
             f"if({second} <> 'k1', 'no', null) as error",
         )
         assert held.settle(outcomes) == Settled(3, 0, 0, out_of_order=2, unstorable=1)
-    assert states(conn, "orders") == {"completed": 2, "retry": 2, "waiting": 18, "pending": 8}
+    assert states(conn, "orders") == {
+        "completed": 2,
+        "failed": 1,
+        "retry": 1,
+        "waiting": 18,
+        "pending": 8,
+    }
 
 
 @pytest.mark.parametrize("key_batch_size", [1, 5])

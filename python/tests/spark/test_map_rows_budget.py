@@ -290,7 +290,7 @@ def test_the_driver_warns_of_short_lists_before_it_enqueues(bill, caplog, monkey
 def test_a_call_that_has_ended_names_no_worker_and_one_state(bill, capfd, caplog):
     unstorable = lambda job: object()  # noqa: E731
     rows = bill.map(2, unstorable, key=F.lit("k"), tasks=1).collect()
-    assert "pass retry_failed=True" in rows[0].error
+    assert "the handler's work was done" in rows[0].error
     assert rows[1].state == "waiting"
     assert "1 waiting in queue 'api'" in caplog.text
     assert "1 waiting" in capfd.readouterr().err

@@ -65,7 +65,7 @@ def register(worker, mode, function):
 
 @pytest.mark.parametrize("mode", MODES)
 @pytest.mark.parametrize("kind", [SparkWorker, Worker])
-def test_an_unstorable_result_is_retried_only_by_a_plain_worker(dsn, client, kind, mode):
+def test_an_unstorable_result_is_never_retried(dsn, client, kind, mode):
     huge = Decimal("1e200000") if kind is SparkWorker else TOO_LARGE_FOR_THE_SERVER
     results = ["fine", *UNSTORABLE, *([] if "task" in mode else [huge])]
     calls = []
@@ -77,7 +77,7 @@ def test_an_unstorable_result_is_retried_only_by_a_plain_worker(dsn, client, kin
     assert Counter(calls) == Counter(range(len(results)))
     assert fine.result == "fine"
     for job in others:
-        assert (job.state == "failed") == (kind is SparkWorker)
+        assert job.state == "failed"
         assert "the handler's work was done" in job.error_message
 
 
@@ -88,7 +88,7 @@ def test_a_batch_handler_that_returns_no_dict_of_its_jobs(dsn, client, kind, ret
     worker.batch_handler("mail", rules={Exception: Retry()})(lambda jobs: returned)
     ids = client.enqueue_batch("mail", [1, 2])
     counts = worker.run(burst=True)
-    assert (counts.failed if kind is SparkWorker else counts.retried) == 2
+    assert counts.failed == 2
     assert "the handler's work was done" in client.get_job(ids[0]).error_message
 
 
@@ -100,7 +100,7 @@ def test_an_encoder_that_raises(dsn, client, kind):
     worker.run(burst=True)
     good, bad = map(client.get_job, ids)
     assert good.result == 0.5
-    assert (bad.state == "failed") == (kind is SparkWorker)
+    assert bad.state == "failed"
     assert "division by zero" in bad.error_message
     assert "the handler's work was done" in bad.error_message
 

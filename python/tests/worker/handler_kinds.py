@@ -11,7 +11,7 @@ from unittest.mock import patch
 
 import pytest
 
-from pgbaton import Fail, Retry, RetryAfter, Snooze
+from pgbaton import Fail, Retry, RetryAfter, Snooze, task
 
 KINDS = ["thread", "async", "list", pytest.param("process", marks=pytest.mark.slow)]
 
@@ -85,3 +85,56 @@ def interrupted_while_asking(job):
     with patch.object(Connection, "recv", side_effect=TimeoutError), suppress(TimeoutError):
         job.last_progress()
     return job.payload
+
+
+class Unreadable(dict):
+    def items(self):
+        raise OSError("the response is closed")
+
+
+def result_named(name):
+    """Python refuses the first five, and the server the next two."""
+    deep = []
+    for _ in range(600):
+        deep = [deep]
+    return {
+        "object": object(),
+        "unpicklable": lambda: None,
+        "nan": float("nan"),
+        "nul": "a\0b",
+        "unreadable": {"response": Unreadable(status=200), "body": object()},
+        "deep": deep,
+        "large": "x" * 2**24 if name == "large" else "",
+    }.get(name, name)
+
+
+def returns_its_result(job):
+    return result_named(job.payload["name"])
+
+
+RETRY_ALL = {Exception: Retry()}
+
+
+@task("mail", rules=RETRY_ALL)
+def in_thread(name: str):
+    return result_named(name)
+
+
+@task("mail", rules=RETRY_ALL)
+async def in_loop(name: str):
+    return result_named(name)
+
+
+@task("mail", rules=RETRY_ALL, process=True)
+def in_process(name: str):
+    return result_named(name)
+
+
+def returns_at_the_stop(job):
+    if job.last_progress().current_stage:
+        return None if job.worker_stopping else "all"
+    Path(job.payload).touch()
+    while not job.worker_stopping:
+        time.sleep(0.005)
+    job.report_progress(current_stage="half")
+    return None

@@ -133,12 +133,13 @@ def test_a_result_that_cannot_be_stored_fails_its_job_only(dsn: str, client: Cli
 
     @worker.handler("mail")
     def handle(job: RunningJob) -> Any:
-        return None if job.payload["n"] else [] if job.attempt > 1 else deep(600)
+        return None if job.payload["n"] else deep(600)
 
     ids = enqueue(client, 3)
     with running(worker):
-        wait_for_all(client, ids)
-    assert runs_of(client, ids) == [2, 1, 1]
+        wait_for_all(client, ids[1:])
+    assert client.get_job(ids[0]).state == "failed"
+    assert runs_of(client, ids) == [1, 1, 1]
     assert "could not be stored" in str(client.get_job(ids[0]).error_message)
 
 

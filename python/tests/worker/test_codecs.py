@@ -203,18 +203,19 @@ def test_a_worker_decodes_and_encodes(client: Client, dsn: str, kind: str) -> No
     assert (failure.job.payload, failure.is_final) == ([2], True)
 
 
-def test_a_result_that_cannot_be_encoded_fails_its_attempt(client: Client, dsn: str) -> None:
+def test_a_result_that_cannot_be_encoded_fails_its_job(client: Client, dsn: str) -> None:
     worker = Worker(dsn, encode=wrap, shutdown_timeout=timedelta(0))
     worker.handler("mail")(lambda job: Opaque() if job.payload else None)
-    bad = client.enqueue_job("mail", True, max_attempts=1)
+    bad = client.enqueue_job("mail", True)
     none = client.enqueue_job("mail", False)
     with running(worker):
         wait_for_state(client, bad, "failed")
         wait_for_state(client, none, "completed")
     assert client.get_job(none).result is None
-    assert (client.get_job(bad).error_message or "").startswith(
+    assert client.get_job(bad).attempt == 1
+    assert (
         f"pgbaton.CodecError: the result of job {bad}, a Opaque, cannot be encoded: an opaque thing"
-    )
+    ) in (client.get_job(bad).error_message or "")
 
 
 def test_a_decoder_says_what_its_failure_means(client: Client, dsn: str) -> None:

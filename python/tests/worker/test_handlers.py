@@ -302,7 +302,7 @@ def test_the_place_of_an_error_is_told_in_a_package_of_a_similar_name() -> None:
 @pytest.mark.parametrize("result", [{1, 2}, float("nan"), "a\0b", object(), {"a": b"b"}])
 def test_a_non_json_result_fails_the_job(client: Client, worker: Worker, result: Any) -> None:
     job = ended(client, worker, lambda job: result)
-    assert "result is not a JSON value" in (job.error_message or "")
+    assert "not a JSON value" in (job.error_message or "")
 
 
 def test_a_worker_makes_do_with_the_threads_that_it_can_have(
@@ -427,7 +427,7 @@ def test_a_process_handler_runs_in_another_process(dsn: str, client: Client) -> 
         ("exit", "SystemExit: 3"),
         ("die", "the process of the handler exited with code 7"),
         ("kill", "the process of the handler was killed by SIGKILL"),
-        ("set", "result is not a JSON value"),
+        ("set", "not a JSON value"),
     ],
 )
 def test_a_process_handler_that_fails(dsn: str, client: Client, what: str, says: str) -> None:

@@ -5,7 +5,14 @@ from datetime import timedelta
 
 import psycopg
 import pytest
-from handler_kinds import KINDS, in_three_steps, interrupted_while_asking, register, until_the_stop
+from handler_kinds import (
+    KINDS,
+    in_three_steps,
+    interrupted_while_asking,
+    register,
+    returns_at_the_stop,
+    until_the_stop,
+)
 from workers import running, wait_until
 
 from pgbaton import (
@@ -101,6 +108,41 @@ def test_a_job_that_yields_to_a_stop_keeps_its_place(dsn, client, tmp_path, kind
         client.enqueue_job("imports", singleton_key=key)
     [job] = client.claim_job_batch("next", ["imports"], batch_size=1)
     assert (job.id, job.attempt) == (job_id, 1)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_handler_that_returns_after_it_saw_the_stop_is_released(dsn, client, tmp_path, kind):
+    job_id = client.enqueue_job("mail", str(tmp_path / "began"))
+    worker = Worker(dsn, shutdown_timeout=timedelta(hours=1))
+    register(worker, "mail", kind, returns_at_the_stop)
+    with running(worker):
+        wait_until((tmp_path / "began").exists)
+    job = client.get_job(job_id)
+    assert (job.state, job.attempt) == ("retry", 0)
+    assert worker.run(burst=True).completed == 1
+    assert client.get_job(job_id).result == "all"
+
+
+@pytest.mark.parametrize("kind", ["thread", "async", "list"])
+def test_a_handler_that_saw_no_stop_completes_during_one(dsn, client, kind):
+    worker, job_id = Worker(dsn), client.enqueue_job("mail")
+
+    def work(job):
+        assert not job.worker_stopping
+        worker.stop()
+        wait_until(lambda: job._run.link.is_stopping)
+
+    register(worker, "mail", kind, work)
+    worker.run()
+    assert client.get_job(job_id).state == "completed"
+
+
+@pytest.mark.parametrize("asked", [lambda jobs: jobs[-1], lambda jobs: current_job()])
+def test_a_list_that_returns_after_it_saw_the_stop_is_released_whole(client, asked):
+    worker, ids = Worker(), client.enqueue_batch("mail", [1, 2, 3])
+    worker.batch_handler("mail")(lambda jobs: {ids[0]: asked(jobs).worker_stopping})
+    assert run_jobs(client, worker, stop_when=lambda: True).released == ids
+    assert run_jobs(client, worker).completed == ids
 
 
 def test_a_test_can_stop_the_worker_after_a_step(client):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
@@ -9,10 +10,11 @@ from functools import partial
 from math import ceil
 from typing import Any
 
-from pgbaton._runtime.handlers.coding import Coding
+from pgbaton._runtime.handlers.coding import Coding, refuse_result
 from pgbaton._runtime.handlers.isolation import is_unexplained, trial_for
 from pgbaton._runtime.jobs.run import FIELDS, Handler, Run, RunningJob
 from pgbaton._runtime.outcomes import (
+    NOT_AWAITED,
     Completed,
     Failed,
     Outcome,
@@ -82,8 +84,11 @@ class Batch:
             # The call says nothing of its tenant.
             own[self._left_out] = replace(of_call, pause=None)
         stopped = self.call.has_seen_cancel or any(run.has_seen_cancel for run in self._runs)
+        has_seen_stop = self.call.has_seen_stop or any(run.has_seen_stop for run in self._runs)
         self._share_origin()
         for run in self._runs:
+            if has_seen_stop:
+                run.note_stop_seen()
             if stopped and run.cancel_reason and self.call.cancel_reason:
                 run.has_seen_cancel = True
             elif stopped and isinstance(of_call, Stopped):  # by another job's raise_if_cancelled
@@ -152,6 +157,7 @@ class Batch:
 
     def _decode(self, stack: ExitStack) -> list[RunningJob]:
         for run in self._called():
+            run.is_called = True
             try:
                 stack.enter_context(self._function.coding.decoded(run.job))
             except Exception as error:
@@ -159,6 +165,8 @@ class Batch:
         return [run.job for run in self._called() if run.job.id not in self._undecoded]
 
     def _note(self, jobs: list[RunningJob], returned: object) -> None:
+        if inspect.iscoroutine(returned):
+            raise TypeError(NOT_AWAITED)
         by_id = {job.id: job for job in jobs}
         if (returned := self._function.coding.list_results(returned, by_id)) is None:
             return
@@ -167,7 +175,7 @@ class Batch:
                 f"a batch handler returned {returned!r:.100}: return None, or a dict of results"
                 " and exceptions by the ids of its jobs"
             )
-            self._function.coding.refuse_result(error)
+            refuse_result(error)
         for job_id, value in returned.items():
             self._returned[job_id] = self._outcome(by_id[job_id], value)
 

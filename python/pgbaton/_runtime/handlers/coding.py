@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import pickle
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
@@ -56,17 +57,14 @@ class Coding:
         """Encodes a result as JSON."""
         try:
             return Encoder(self.encode).checked_result(result, job.id)
-        except CodecError as error:
-            self.refuse_result(error)
+        except Exception as error:
+            if inspect.iscoroutine(result):  # no work was done, as `of_result` will say
+                return result
+            refuse_result(error)
 
     def list_results(self, returned: object, ids: Collection[int]) -> object:
         """What a batch handler returned for these jobs. A subclass may turn it into a dict."""
         return returned
-
-    def refuse_result(self, error: Exception) -> NoReturn:
-        """Fails the attempt of a handler that returned something that cannot be stored."""
-        error.add_note(UNSTORED)
-        raise error
 
     def _decoded(self, job: RunningJob) -> Any:
         if self.decode is None:
@@ -116,6 +114,12 @@ class AsyncCoded:
         with self.coding.decoded(job):
             result = await self.function(job)
         return self.coding.result(job, result)
+
+
+def refuse_result(error: Exception) -> NoReturn:
+    """Fails the job of a handler that returned something that cannot be stored."""
+    error.add_note(UNSTORED)
+    raise error
 
 
 def set_payload(job: RunningJob, payload: Any) -> None:

@@ -16,6 +16,7 @@ from pgbaton._runtime.outcomes import (
     Failed,
     Outcome,
     Stopped,
+    is_unstored,
     of_error,
     of_result,
 )
@@ -31,7 +32,9 @@ def run_sync(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLoop
 
 def _call_sync(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLoop) -> Outcome:
     CURRENT.set(run.job)
+    run.is_called = True
     result = None  # stays None if a hook suppresses the handler's exception
+    unstored = None
     try:
         if not around:
             return of_result(run.handler.function(run.job))
@@ -39,9 +42,13 @@ def _call_sync(run: Run, around: Sequence[Around], loop: asyncio.AbstractEventLo
             try:
                 enter(stack, around, run.job, loop)
                 result = run.handler.function(run.job)
+            except Exception as error:
+                if not is_unstored(error):
+                    raise
+                unstored = of_error(error)
             finally:  # before the hooks reset their variables
                 run.context = contextvars.copy_context()
-        return of_result(result)
+        return unstored or of_result(result)
     except BaseException as error:  # sys.exit in a handler ends the handler only
         return of_error(error, run.handler.rules)
 
@@ -77,7 +84,7 @@ def _call_within(
                 outcome = run_it()
             finally:
                 run.context = contextvars.copy_context()
-            if isinstance(outcome, Failed):
+            if isinstance(outcome, Failed) and not outcome.has_returned:
                 raised = outcome.error or ProcessError(outcome.message)
                 raise raised
         return outcome if raised is None else Completed()
@@ -95,9 +102,10 @@ async def run_async(run: Run, around: Sequence[Around]) -> Outcome:
 
 async def run_async_untraced(run: Run, around: Sequence[Around]) -> Outcome:
     CURRENT.set(run.job)
+    run.is_called = True
     if run.handler.timeout is not None:
         run.locate, run.context = task_locator(), contextvars.copy_context()
-    result = None
+    result = unstored = None
     try:
         if not around:
             try:
@@ -109,9 +117,13 @@ async def run_async_untraced(run: Run, around: Sequence[Around]) -> Outcome:
                 await enter_async(stack, around, run.job)
                 run.context = contextvars.copy_context()  # for the warning of a timeout
                 result = await run.handler.function(run.job)
+            except Exception as error:
+                if not is_unstored(error):
+                    raise
+                unstored = of_error(error)
             finally:
                 run.context = contextvars.copy_context()
-        return of_result(result)
+        return unstored or of_result(result)
     except asyncio.CancelledError as error:
         return of_error(error) if run.cancel_reason is None else Stopped()
     except BaseException as error:  # SystemExit would end the loop

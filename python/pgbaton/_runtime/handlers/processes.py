@@ -39,6 +39,7 @@ from pgbaton._runtime.outcomes import (
     Outcome,
     Released,
     Stopped,
+    has_returned,
     of_error,
     of_result,
     packed,
@@ -103,7 +104,7 @@ class Child:
                 elif what == "progress":
                     run.note_progress(values)
                 elif what == "is_stopping":
-                    self._pipe.send((what, run.link.is_stopping))
+                    self._pipe.send((what, run.job.worker_stopping))  # the handler sees it
                 elif what == "read_progress":
                     answer = run.link.read_progress(run.job)
                     self._pipe.send((what, answer.exception() or answer.result()))
@@ -228,7 +229,8 @@ class Processes:
         child = self._start() if self._needs_fresh(run.job.id) else self._take(limit)
         may_repeat = limit is not None and not child.is_fresh
         outcome = self._run_in(child, run)
-        if may_repeat and child.is_exhausted and not (run.cancel_reason or self._is_closed):
+        is_over = has_returned(outcome) or run.cancel_reason or self._is_closed
+        if may_repeat and child.is_exhausted and not is_over:
             with self._lock:
                 self._released.append(run.job.id)
             return Released(instead_of=outcome if isinstance(outcome, Failed) else NO_MEMORY)
@@ -254,6 +256,8 @@ class Processes:
         run.interrupt = partial(child.interrupt, run)
         if run.cancel_reason is not None:  # asked to stop before there was anything to kill
             child.kill()
+        else:
+            run.is_called = True
         has_answered = is_spent = False
         try:
             outcome = child.run(run)

@@ -24,7 +24,8 @@ from pgbaton._runtime.outcomes import (
     Released,
     Rules,
     Stopped,
-    UnstorableResult,
+    has_returned,
+    log,
     members_of,
 )
 from pgbaton._serde.arguments import integer, text
@@ -73,10 +74,14 @@ class RunningJob(ClaimedJob):
 
     @property
     def worker_stopping(self) -> bool:
-        """Whether the worker was asked to stop. The handler has its shutdown_timeout to finish, or
-        can report its progress and raise `Snooze(timedelta(0))` to continue in another worker.
-        The job then keeps its place and its key."""
-        return self._run.link.is_stopping
+        """Whether the worker was asked to stop. A handler that returns after it has seen this true
+        is taken to have stopped early, as for `cancel_requested`. It can report its progress and
+        raise `Snooze(timedelta(0))` to continue in another worker without using an attempt. The
+        job then keeps its place and its key."""
+        if not self._run.link.is_stopping:
+            return False
+        self._run.note_stop_seen()
+        return True
 
     def raise_if_cancelled(self) -> None:
         """Ends the handler if it should stop.
@@ -205,6 +210,9 @@ class FinishedRun:
     def note_progress(self, values: dict[str, Any]) -> None:
         pass
 
+    def note_stop_seen(self) -> None:
+        pass
+
     def reported(self) -> dict[str, Any]:
         return {}
 
@@ -239,7 +247,12 @@ class Run:
 
     # Written by its owner
     state: RunState = "claimed"
+    is_called: bool = False
+    """Its handler may have begun."""
     has_seen_cancel: bool = False
+    """Its handler was told to stop, so a return does not mean that its work is done."""
+    has_seen_stop: bool = False
+    """It was told by `worker_stopping`, which concerns every job of a list."""
     seconds: float = 0.0
     """For how long its handler used a slot; known once it has ended."""
     interrupt: Callable[[], object] | None = None
@@ -305,6 +318,9 @@ class Run:
     def reported(self) -> dict[str, Any]:
         return self.progress or {}
 
+    def note_stop_seen(self) -> None:
+        self.has_seen_cancel = self.has_seen_stop = True
+
     def in_context(self, log: Callable[..., object], *arguments: Any, **named: Any) -> None:
         """Logs as if from the handler, so that the record joins the attempt's trace and scope."""
         if self.context is None:
@@ -315,14 +331,25 @@ class Run:
     def conclude(self, outcome: Outcome) -> Outcome:
         """Ends the run; returns what to report."""
         self.state, self.interrupt = "ended", None
-        if outcome is NO_RESULT and self.cancel_reason is None:
+        if outcome is NO_RESULT and self.cancel_reason is None and not self.has_seen_stop:
             return outcome
         outcome = self.interpret(outcome)
+        if self.rest_started and isinstance(outcome, Failed) and outcome.has_returned:
+            return self.drop_result(outcome)
         if self.next is not None and isinstance(outcome, Completed) and outcome.may_be_refused:
             self.next.hold_back()
         if self.cancel_reason == "expired" and isinstance(outcome, Stopped):
             self.is_lost = True  # the server recovers the job, as after a crash
         return outcome
+
+    def drop_result(self, unstored: Failed) -> Completed:
+        """For a job whose key has gone on. As a dead letter it would make later jobs run again."""
+        message = "job %s of queue %s completes without a result, since its key has gone on: %s"
+        extra = {"pgbaton_event": "not stored"}
+        self.in_context(
+            log.error, message, self.job.id, self.job.queue, unstored.message, extra=extra
+        )
+        return NO_RESULT
 
     def hold_back(self) -> None:
         if self.state == "claimed":  # in a list it has started already
@@ -331,11 +358,12 @@ class Run:
     def interpret(self, outcome: Outcome) -> Outcome:
         """What an outcome means, given why the handler was asked to stop."""
         reason = self.cancel_reason
-        has_returned = isinstance(outcome, Completed) or (
-            isinstance(outcome, Failed) and isinstance(outcome.error, UnstorableResult)
-        )
-        if has_returned and not self.has_seen_cancel:
-            return outcome
+        if has_returned(outcome):
+            if not self.has_seen_cancel:
+                return outcome
+            outcome = Stopped()
+        if reason is None and self.has_seen_stop and isinstance(outcome, Stopped):
+            reason = "shutdown"
         if reason == "shutdown" or (reason is None and _yields(outcome) and self.link.is_stopping):
             return Released()  # which keeps its place and its key
         if reason == "timeout" and not isinstance(outcome, Failed):
@@ -344,8 +372,6 @@ class Run:
                 message, report=self.stack and self.stack + message, error_type="TimeoutError"
             )
         if reason == "cancelled" and not isinstance(outcome, Failed):
-            return Stopped()
-        if reason == "expired" and isinstance(outcome, Completed):
             return Stopped()
         if (
             self.is_reserved

@@ -152,10 +152,13 @@ class Reporter:
             escaped = (outcome.reason or "").encode("ascii", "backslashreplace").decode()
             if escaped and escaped != outcome.reason:
                 return await self.send_alone([(slot, run, replace(outcome, reason=escaped))])
+        failure = failure_instead(outcome, error)
+        has_gone_on = run.rest_started or (run.next is not None and run.next.is_called)
+        if failure and isinstance(outcome, Completed) and outcome.result and has_gone_on:
+            return await self.send_alone([(slot, run, run.drop_result(failure))])
         message = f"its outcome could not be stored: {error}"
         self._context.log.problem(logging.ERROR, "not stored", run.job, message)
         slot.lose()
-        failure = failure_instead(outcome, error, self._context.settings.retry_unstorable)
         if failure is not None:
             await self.send_alone([(slot, run, failure)])
         slot.unreported.clear()  # the rest of its key batch is back in the queue

@@ -11,14 +11,13 @@ from psycopg.errors import UntranslatableCharacter
 from pgbaton._runtime.handlers.hooks import Failure
 from pgbaton._runtime.jobs.run import Run, RunningJob
 from pgbaton._runtime.outcomes import (
-    UNSTORED,
     Completed,
     Failed,
     Outcome,
     Released,
     Unstarted,
-    UnstorableResult,
     cleaned,
+    unstored,
 )
 from pgbaton.models import ExpiredJob, JobReport, JobState, ReportedJob
 
@@ -124,14 +123,10 @@ def incident_of_expired(job: ExpiredJob) -> Incident:
     return Incident(failed, missed_deadline=job.expires_at, is_new_error=False)
 
 
-def failure_instead(
-    outcome: Outcome, error: Exception, retry_unstorable: bool = True
-) -> Failed | None:
+def failure_instead(outcome: Outcome, error: Exception) -> Failed | None:
     """The failure to report when the database refuses an outcome's result or delay."""
     if isinstance(outcome, Completed):
-        if retry_unstorable:
-            return Failed(cleaned(f"{UNSTORED}: {error}"))
-        return Failed(cleaned(str(UnstorableResult.because(error))), is_permanent=True)
+        return unstored(str(error))
     if isinstance(outcome, Released) and not isinstance(outcome, Unstarted):
         return Failed(cleaned(f"its delay could not be stored: {error}"))
     if isinstance(outcome, Failed) and (outcome.retry_in is not None or outcome.min_retry_in):

@@ -31,6 +31,7 @@ from pyspark.sql.types import (
 
 from pgbaton._client.leases import STILL_HELD, renewal_delay
 from pgbaton._client.protocol import MAX_CLAIM
+from pgbaton._runtime.outcomes import unstored
 from pgbaton._util.bisection import Bisection
 from pgbaton._util.safe_log import SafeLog
 from pgbaton.spark._dsn import Target
@@ -294,7 +295,7 @@ class Claim:
         """Completes the jobs of a DataFrame, once all of it has been computed.
 
         Nothing is completed when computing it fails. Repeating the call is harmless. A job whose
-        result cannot be stored fails its attempt instead.
+        result cannot be stored fails permanently instead.
 
         Args:
             df (DataFrame): id (bigint), and if there is one a result: JSON text, struct, map,
@@ -520,8 +521,8 @@ def _store(
             if not (has_results and (error.sqlstate or "").startswith(UNSTORABLE)):
                 raise
             if not parts.split(part):
-                outcomes[part[0]] = _failed(f"the result cannot be stored: {_message(error)}")
-                verdicts += _send(connection, token, part, outcomes, retryable=True)
+                outcomes[part[0]] = _failed(unstored(_message(error)).message)
+                verdicts += _send(connection, token, part, outcomes, retryable=False)
     return verdicts
 
 

@@ -122,7 +122,6 @@ class WorkerSpec:
             payload_type=self.payload_type,
             task_caller=task_caller,
             check_result=self.check_result,
-            is_for_rows=self.is_for_rows,
             **options,
         )
         if isinstance(self.handler, Task):

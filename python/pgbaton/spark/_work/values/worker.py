@@ -1,4 +1,4 @@
-"""The Worker of `process`: typed payloads, and results that are stored or refused at once."""
+"""The Worker of `process`: typed payloads, and results with the values of Spark and pandas."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ import inspect
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, NoReturn
+from typing import Any
 
 from pyspark.sql.types import DataType
 
 from pgbaton._connection.policy import Dsn
-from pgbaton._runtime.handlers.coding import Coding, set_payload
+from pgbaton._runtime.handlers.coding import Coding, refuse_result, set_payload
 from pgbaton._runtime.jobs.run import RunningJob
-from pgbaton._runtime.outcomes import NOT_AWAITED, UNSTORED, Fail, Retry, UnstorableResult
+from pgbaton._runtime.outcomes import NOT_AWAITED, Fail, Retry
 from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.values.payloads import DecimalLoader, Mismatch, typed
 from pgbaton.spark._work.values.results import encoded, frame_as_dict, result_text
@@ -27,7 +27,7 @@ ResultCheck = Callable[[str | None], str | None]
 
 
 class SparkWorker(Worker):
-    """Decodes payloads as `payload_type`. A result that cannot be stored fails its job at once."""
+    """Decodes payloads as `payload_type`."""
 
     def __init__(
         self,
@@ -36,17 +36,13 @@ class SparkWorker(Worker):
         payload_type: DataType | None = None,
         task_caller: Caller | None = None,
         check_result: ResultCheck | None = None,
-        is_for_rows: bool = False,
         **options: Any,
     ) -> None:
         super().__init__(dsn, **options)
         internals = WorkerInternals(self)
         internals.customize(
-            lambda own: SparkCoding(
-                own.encode, own.decode, payload_type, check_result, is_for_rows
-            ),
+            lambda own: SparkCoding(own.encode, own.decode, payload_type, check_result),
             partial(_function_of, task_caller),
-            retry_unstorable=False,
             keep_retry_stacks=True,
             jsonb_loader=internals.settings.jsonb_loader if payload_type is None else DecimalLoader,
         )
@@ -65,7 +61,6 @@ class SparkCoding(Coding):
 
     payload_type: DataType | None
     check_result: ResultCheck | None = None
-    is_for_rows: bool = False
 
     @property
     def is_needed(self) -> bool:
@@ -83,18 +78,10 @@ class SparkCoding(Coding):
             if self.check_result is not None and isinstance(returned, Mapping):
                 _check_keys(returned, ids)
         except Exception as error:
-            self.refuse_result(error)
+            refuse_result(error)
         if self.check_result is not None and isinstance(returned, Mapping | None):
             return {**dict.fromkeys(ids), **(returned or {})}  # so that each job is checked
         return returned
-
-    def refuse_result(self, error: Exception) -> NoReturn:
-        if not self.is_for_rows:
-            raise UnstorableResult.because(error) from None
-        raise UnstorableResult(
-            f"{UNSTORED}: {str(error) or repr(error)}. Change what the handler returns, and pass"
-            " retry_failed=True, which repeats the work"
-        ) from None
 
     def _text(self, result: Any) -> str:
         if inspect.iscoroutine(result):
@@ -103,7 +90,7 @@ class SparkCoding(Coding):
         try:
             return result_text(result if self.encode is None else self.encode(result))
         except Exception as error:
-            self.refuse_result(error)
+            refuse_result(error)
 
     def _decoded(self, job: RunningJob) -> Any:
         if self.payload_type is not None:
@@ -141,4 +128,4 @@ class TaskCall:
         try:
             return encoded(result, self.task._codec)
         except Exception as error:
-            raise UnstorableResult.because(error) from None
+            refuse_result(error)
