@@ -154,8 +154,8 @@ def enqueue(
 ) -> None:
     """Add a job and print its id; or many from a file, with an id for each once all are in.
 
-    For a duplicate it prints the id of the earlier job. A line is empty where the policy of the
-    queue allows no further job of the key.
+    For a repeated deduplication id in a file it prints the id of the earlier job. A job that the
+    queue's policy rejects fails the whole file, or gets an empty line with --skip-duplicates.
     """
     path = lines if file is None else file
     if lines is not None and file is not None:

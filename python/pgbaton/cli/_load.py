@@ -50,6 +50,29 @@ class Refused(Exception):
         self.hint = hint_of(cause)
 
 
+class Rejected(Exception):
+    """The queue's policy has no place for the job of a line."""
+
+    hint = (
+        "Nothing was enqueued. Give each job its own key, as with --key-field, or pass"
+        " --skip-duplicates to leave such lines out."
+    )
+
+
+class Sent(NamedTuple):
+    """A call, and the line of each job that must not be rejected; None for one that may."""
+
+    call: BatchCall
+    lines: list[int | None]
+
+    def outcomes(self) -> Outcomes:
+        done = self.call.outcomes()
+        for line, (_, job_id, outcome) in zip(self.lines, done, strict=True):
+            if job_id is None and line is not None:
+                raise Rejected(f"line {line:,}: {outcome}")
+        return done
+
+
 class Options:
     """Converts the options of jobs. Most jobs differ only in their key and dedup_id."""
 
@@ -134,7 +157,7 @@ def load(
 
                 try:
                     notes = _enqueue_all(connection, queue, entries, reader, record)
-                except Refused as error:
+                except (Refused, Rejected) as error:
                     fail(str(error), error.hint)
                 if as_json:
                     output.write("\n]\n" if counts else "[]\n")
@@ -156,7 +179,7 @@ def _enqueue_all(
     """Records the previous batch and reads the next during each call. Returns notes on the jobs."""
     keys = FileNames("key", "is not ordered with")
     tenants = FileTenants()
-    previous: BatchCall | None = None
+    previous: Sent | None = None
     if batch := next(entries, None):
         TextClient(connection=connection).version()  # refuses an incompatible database
     while batch:
@@ -164,12 +187,13 @@ def _enqueue_all(
             if previous is not None:
                 record(previous.outcomes())
             _add_names(batch, keys, tenants)
+            lines = [None if job.get("on_duplicate") == "skip" else line for line, job, _ in batch]
             if _size(batch) > 2 * BATCH_SIZE:  # never hold two large records
                 call.finish()
                 batch.clear()
             reader.before_each_read(call.wait_for_input)
             following = next(entries, None)
-        batch, previous = following, call
+        batch, previous = following, Sent(call, lines)
     if previous is not None:
         record(previous.outcomes())
     return [*keys.notes(), *tenants.notes()]
