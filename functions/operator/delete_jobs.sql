@@ -3,8 +3,8 @@
 -- it, it raises PB003 and deletes nothing. Unknown ids are ignored. Without tags and ids it selects nothing; with tags
 -- it reads all live jobs and the retained history.
 --
--- A dedup_id is kept for the queue's retention period, so a new job with the dedup_id of a deleted job is still a
--- duplicate.
+-- The dedup_id of a job that was completed, skipped or replaced is kept for the queue's retention period, so a new job
+-- with it is still a duplicate.
 -- tags: selects the jobs that have all of them.
 -- job_ids: selects these jobs as well.
 -- Raises PB003, 2202E, 22004, or 22023 for a tag that is empty or above 255 bytes.

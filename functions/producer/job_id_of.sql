@@ -1,4 +1,5 @@
--- The id of the job that was enqueued with this dedup_id; null if the dedup_id is unknown or no longer retained.
+-- The id of the last job that was enqueued with this dedup_id, even if it was cancelled; null if the dedup_id is
+-- unknown or no longer retained.
 -- dedup_id: your own id for the job.
 -- Raises PB001 or 22004.
 create or replace function pgbaton.job_id_of(queue text, dedup_id text)

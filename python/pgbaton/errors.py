@@ -82,7 +82,7 @@ class KeyRequired(PgbatonError, code="PB005"):
 
 
 class DuplicateJob(PgbatonError, code="PB006"):
-    """The dedup_id already exists in the queue, or its policy allows no further job of the key."""
+    """Another job of the queue has the dedup_id, or its policy allows no further job of the key."""
 
 
 class QueueExists(PgbatonError, code="PB007"):

@@ -10,7 +10,9 @@ declare
     v_earlier_id bigint;
 begin
     if request.dedup_id is not null then
-        v_earlier_id := pgbaton._register_dedup_id(queue, request.dedup_id, job_id, request.on_duplicate);
+        v_earlier_id := pgbaton._register_dedup_id(
+            queue, request.dedup_id, job_id, request.on_duplicate, request.lane_id
+        );
         if v_earlier_id <> job_id then
             return v_earlier_id;
         end if;

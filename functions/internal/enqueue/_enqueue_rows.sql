@@ -7,7 +7,7 @@
 -- waits: the dependencies of each row, from _parse_dependencies.
 -- row_nos: the row numbers for error messages.
 -- may_refuse: skip rows that the queue's policy refuses, instead of raising PB006.
--- Raises what _add_jobs and _add_waits raise.
+-- Raises PB006 for a duplicate of other work, and what _add_jobs and _add_waits raise.
 create or replace function pgbaton._enqueue_rows(
     queue pgbaton.queue,
     payloads jsonb[],
@@ -28,6 +28,7 @@ language plpgsql volatile
 as $$
 declare
     v_has_duplicates constant boolean := array_position(is_new, false) is not null;
+    v_all_lane_ids constant integer[] := case when v_has_duplicates then lane_ids end;
     v_new_ids bigint[];  -- of the new rows
     v_job_ids bigint[];  -- of all rows
 begin
@@ -70,6 +71,17 @@ begin
             perform pgbaton._separate_jobs(v_new_ids);
         end if;
         perform pgbaton._record_dedup_jobs(queue.id, dedup_ids, v_job_ids);
+        -- Only now, since a row may repeat the id of an earlier row.
+        if v_has_duplicates then
+            perform pgbaton._refuse_other_work(queue, r.dedup_id, r.lane_id, r.row_no)
+            from (
+                select u.dedup_id, coalesce(u.lane_id, _enqueue_rows.lane_id) as lane_id, coalesce(u.no, u.n) as row_no
+                from unnest(dedup_ids, v_all_lane_ids, is_new, row_nos)
+                    with ordinality as u (dedup_id, lane_id, is_new, no, n)
+                where not u.is_new
+            ) as r
+            cross join lateral pgbaton._other_work(queue.id, r.dedup_id, r.lane_id);
+        end if;
         if may_refuse then
             perform pgbaton._release_dedup_ids(queue.id, dedup_ids);
         end if;

@@ -1,36 +1,38 @@
--- Validates the dedup ids of a batch, reserves the unknown ones as rows with job_id 0, and returns for each row whether
--- it is new: it has no id, or is the first with an id that this call reserved. The caller must assign or release every
--- reservation. Waits for open transactions that insert the same ids.
--- Raises 22023, or PB006 for a duplicate whose on_duplicate is error.
+-- Reserves the dedup ids of a batch that are unknown or were freed, and returns for each row whether it is new: it has
+-- no id, or is the first with an id that this call reserved. The caller must assign or release every reservation.
+-- lane_ids: needed only with on_duplicates.
+-- run_payloads: for the rows of Spark runs, as in _frees_dedup_id.
+-- Raises 22023, 40001, or PB006 for a duplicate whose on_duplicate is error.
 create or replace function pgbaton._register_dedup_ids(
-    queue pgbaton.queue, dedup_ids text[], on_duplicates text[], row_nos bigint[] default null
+    queue pgbaton.queue, dedup_ids text[], on_duplicates text[], row_nos bigint[] default null,
+    lane_ids integer[] default null, run_payloads jsonb[] default null
 )
 returns boolean[]
 language plpgsql volatile
 as $$
 declare
-    v_new_ids text[];
+    v_new_ids text[] := pgbaton._reserve_dedup_ids(queue.id, dedup_ids, on_duplicates, row_nos);
     v_is_new boolean[];
-    v_refused text;
+    v_refused bigint;
 begin
-    perform pgbaton._check_dedup_id(
-        d.dedup_id, coalesce(d.on_duplicate, 'skip'), coalesce(row_nos[d.ordinal], d.ordinal)
-    )
-    from unnest(dedup_ids, on_duplicates) with ordinality as d (dedup_id, on_duplicate, ordinal);
-    -- Sorted, so that two producers with the same ids cannot deadlock.
-    with added as (
-        insert into pgbaton.dedup (queue_id, dedup_id, job_id, created_at)
-        select queue.id, d.dedup_id, 0, pgbaton._now()
-        from (select distinct u.dedup_id from unnest(dedup_ids) as u (dedup_id) where u.dedup_id is not null) as d
-        order by d.dedup_id
-        on conflict on constraint dedup_pkey do nothing
-        returning dedup_id
-    )
-    select array_agg(a.dedup_id) into v_new_ids from added as a;
+    if cardinality(v_new_ids) < cardinality(array_remove(dedup_ids, null)) then
+        select v_new_ids || pgbaton._reclaim_dedup_ids(queue.id, array_agg(f.dedup_id), array_agg(f.job_id))
+        into v_new_ids
+        from (
+            select u.dedup_id, d.job_id from unnest(dedup_ids, run_payloads) as u (dedup_id, payload)
+            cross join lateral (
+                select o.job_id from pgbaton.dedup as o
+                where o.queue_id = queue.id and o.dedup_id = u.dedup_id and o.job_id <> 0
+                offset 0
+            ) as d
+            group by u.dedup_id, d.job_id
+            having bool_and(pgbaton._frees_dedup_id(d.job_id, u.payload))
+        ) as f;
+    end if;
 
     select
         array_agg(r.is_new order by r.ordinal),
-        min(r.dedup_id) filter (where not r.is_new and r.on_duplicate = 'error')
+        min(r.ordinal) filter (where not r.is_new and r.on_duplicate = 'error')
     into v_is_new, v_refused
     from (
         select
@@ -41,10 +43,8 @@ begin
         from unnest(dedup_ids, on_duplicates) with ordinality as u (dedup_id, on_duplicate, ordinal)
     ) as r;
     if v_refused is not null then
-        raise exception using
-            errcode = 'PB006',
-            message = format('queue "%s" has a job with dedup_id "%s"', queue.name, v_refused),
-            hint = 'Omit on_duplicate to get the earlier job''s id with the outcome "duplicate".';
+        perform pgbaton._refuse_other_work(queue, dedup_ids[v_refused], lane_ids[v_refused], v_refused);
+        perform pgbaton._refuse_duplicate(queue, dedup_ids[v_refused]);
     end if;
     return v_is_new;
 end;

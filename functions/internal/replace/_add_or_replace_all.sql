@@ -1,7 +1,7 @@
 -- Adds validated requests, some of which may replace earlier jobs, one by one in input order, and returns their
 -- outcomes. A dedup id ends up with the last job that was added under it. Dependencies are added job by job, because a
 -- later request may replace a parent or a child.
--- Raises PB002, PB006 (also for a duplicate whose on_duplicate is error) or 40001.
+-- Raises PB002, PB006 (also for a duplicate of other work, or one whose on_duplicate is error), 22023 or 40001.
 create or replace function pgbaton._add_or_replace_all(
     queue pgbaton.queue, requests pgbaton.enqueue_request[], expires_ats timestamptz[] default null,
     expires_ins interval[] default null
@@ -23,13 +23,28 @@ begin
         v_dedup_ids := array_append(v_dedup_ids, v_request.dedup_id);
         v_on_duplicates := array_append(v_on_duplicates, v_request.on_duplicate);
     end loop;
-    perform pgbaton._register_dedup_ids(queue, v_dedup_ids, v_on_duplicates);
+    perform pgbaton._reserve_dedup_ids(queue.id, v_dedup_ids, v_on_duplicates);
     perform pgbaton._lock_replaceable(queue, v_keys, v_dedup_ids, v_on_duplicates);
     for v_ordinal in 1 .. cardinality(requests) loop
         v_request := requests[v_ordinal];
         select nullif(d.job_id, 0) into v_known_id from pgbaton.dedup as d
         where d.queue_id = queue.id and d.dedup_id = v_request.dedup_id;
-        if v_known_id is not null and v_request.on_duplicate is distinct from 'replace' then
+        if v_known_id is null then
+            null;
+        elsif exists (select from pgbaton._other_work(queue.id, v_request.dedup_id, v_request.lane_id)) then
+            if not pgbaton._frees_dedup_id(v_known_id) then
+                perform pgbaton._refuse_other_work(
+                    queue, v_request.dedup_id, v_request.lane_id, case when cardinality(requests) > 1 then v_ordinal end
+                );
+            end if;
+            v_known_id := null;
+        -- A replacement needs even a cancelled job: that, or what it waited for, may still be running.
+        elsif v_request.on_duplicate is distinct from 'replace' and pgbaton._frees_dedup_id(v_known_id) then
+            v_known_id := null;
+        end if;
+        if v_known_id is not null and v_request.on_duplicate = 'error' then
+            perform pgbaton._refuse_duplicate(queue, v_request.dedup_id);
+        elsif v_known_id is not null and v_request.on_duplicate is distinct from 'replace' then
             v_outcome := row(v_ordinal, v_known_id, 'duplicate');
         else
             select v_ordinal, p.job_id, p.outcome into v_outcome

@@ -13,6 +13,7 @@ begin
     loop
         v_queued_id := pgbaton._queued_job(queue, singleton_key);
         if v_queued_id is not null and not may_replace then
+            continue when pgbaton._expire_if_late(v_queued_id);
             return null;
         end if;
         v_detached := case

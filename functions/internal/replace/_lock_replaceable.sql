@@ -7,10 +7,10 @@ returns void
 language plpgsql volatile
 as $$
 begin
-    -- One index lookup for each id, whatever the statistics say.
+    -- Any request may find its id freed. One index lookup for each id, whatever the statistics say.
     perform from (
-        select distinct r.dedup_id from unnest(_lock_replaceable.dedup_ids, on_duplicates) as r (dedup_id, on_duplicate)
-        where r.dedup_id is not null and r.on_duplicate = 'replace'
+        select distinct r.dedup_id from unnest(_lock_replaceable.dedup_ids) as r (dedup_id)
+        where r.dedup_id is not null
         order by r.dedup_id
         offset 0
     ) as i

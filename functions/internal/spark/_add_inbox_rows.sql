@@ -27,7 +27,16 @@ begin
     if dedup_ids is not null then
         -- One transaction at a time: ids are sorted only within a statement, so two with the same ids could deadlock.
         perform pg_advisory_xact_lock(pgbaton._advisory_class('inbox dedup'), queue.id);
-        v_is_new := pgbaton._register_dedup_ids(queue, dedup_ids, null, row_nos);
+        v_is_new := pgbaton._register_dedup_ids(
+            queue, dedup_ids, null, row_nos,
+            run_payloads => case
+                when array_position(run_ids, null) is not null then array(
+                    select case when u.run_id is not null then u.payload end
+                    from unnest(payloads, run_ids) as u (payload, run_id)
+                )
+                when run_ids is not null then payloads
+            end
+        );
     end if;
     perform pgbaton._check_batch(queue, payloads, singleton_keys, row_nos);
     v_job_ids := pgbaton._enqueue_rows(

@@ -55,7 +55,7 @@ begin
     end if;
     perform pgbaton._check_dedup_id(d.dedup_id, 'skip', d.ordinal)
     from unnest(chunk.dedup_ids) with ordinality as d (dedup_id, ordinal)
-    where d.dedup_id = '' or octet_length(d.dedup_id) > 1024;
+    where pgbaton._is_blank(d.dedup_id) or octet_length(d.dedup_id) > 1024;
     perform pgbaton._check_run_at(r.run_at, null) from unnest(chunk.run_ats) as r (run_at)
     where r.run_at is not null;
     perform pgbaton._check_deadline(d.expires_at, d.expires_in)

@@ -179,8 +179,16 @@ def _joined(texts: list[Column]) -> Column:
 
 
 def _dedup_id(texts: list[Column]) -> Column:
-    """Null if a part is null, or rows that lack their id would be dropped as duplicates."""
-    return texts[0] if len(texts) == 1 else F.when(F.concat(*texts).isNotNull(), _joined(texts))
+    """Null if a part is null, and blank if all are: rows that lack their id are no duplicates."""
+    if len(texts) == 1:
+        return texts[0]
+    whole = F.concat(*texts)
+    return F.when(is_blank(whole), F.lit("")).when(whole.isNotNull(), _joined(texts))
+
+
+def is_blank(text: Column) -> Column:
+    """Whether a queue refuses it as a deduplication id for having only white space."""
+    return text.cast("binary").cast("string").rlike(r"\A\p{IsWhite_Space}*\z")
 
 
 def _waits(

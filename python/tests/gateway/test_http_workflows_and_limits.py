@@ -51,6 +51,20 @@ def set_limits(gateway: Served, path: str, **limits: Any) -> dict[str, Any]:
     return found
 
 
+@pytest.mark.parametrize("more", [{}, {"onDuplicate": "skip"}])
+def test_a_dedup_id_stands_for_one_work_until_it_is_cancelled(
+    gateway: Served, client: Client, path: str, more: dict[str, str]
+) -> None:
+    def status(**options: str) -> int:
+        body = {"value": 1, "options": {**options, **more}}
+        return gateway.status("POST", f"{path}/enqueue", json=body)
+
+    client.cancel_jobs(job_ids=[int(put(gateway, path, dedupId="d"))])
+    again = put(gateway, path, dedupId="d", **more)
+    assert polled(gateway, path) == again
+    assert (status(dedupId="d", jobType="other"), status(dedupId=" ")) == (409, 400)
+
+
 # Messages that wait for others -----------------------------------------------------------------
 
 

@@ -85,6 +85,23 @@ def test_an_overlapping_window_runs_only_its_new_rows(spark, api, client):
     assert answered.first() == (5, 5, "gone", None, None)
 
 
+def test_a_cancelled_row_does_not_come_back(spark, api, client):
+    df = numbers(spark, 0, 3)
+    call = partial(api.map, df, key=F.lit("k"), order_by="n")
+    call(refuses=[1])
+    client.cancel_jobs(job_ids=[client.job_id_of("api", "2")])
+    api.calls()
+    states = [row["state"] for row in call(retry_failed=True).collect()]
+    assert (states, api.calls()) == (["completed", "completed", "unscheduled"], [1])
+
+
+def test_a_blank_row_id_is_hashed(spark):
+    df = spark.sql("values (''), (' '), ('\u00a0'), (' a')")
+    ids = [row[0] for row in df.select(row_id(df, "col1")).collect()]
+    assert [id.partition(":")[0] for id in ids] == ["sha256", "sha256", "sha256", " a"]
+    assert len(set(ids)) == 4
+
+
 def test_a_failed_row_holds_its_key_until_it_is_retried(spark, api):
     df = numbers(spark, 0, 3)
     call = partial(api.map, df, key=F.lit("k"), order_by=df["n"].desc())

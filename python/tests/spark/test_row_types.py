@@ -105,6 +105,23 @@ def test_a_dedup_id_of_several_columns(spark, dsn, queues):
         queue.enqueue(rows, dsn, "mail", dedup=[])
 
 
+def test_a_dedup_id_of_blank_columns_is_refused(spark, dsn, queues):
+    rows = spark.sql("values ('a', ''), ('', ' ')")
+    with pytest.raises(Exception, match="dedup_id is blank"):
+        queue.enqueue(rows, dsn, "mail", dedup=rows.columns, partitions=1)
+
+
+def test_a_cancelled_row_is_sent_again_only_once_it_has_changed(spark, dsn, queues):
+    def send(cents):
+        rows = spark.sql(f"select 17 as invoice, {cents} as cents")
+        return queue.enqueue(rows, dsn, "mail", dedup="invoice", partitions=1).inserted
+
+    send(50_000)
+    with Client(dsn) as client:
+        client.cancel_jobs(job_ids=[client.job_id_of("mail", "17")])
+    assert [send(50_000), send(500), send(500)] == [0, 1, 0]
+
+
 def test_keys_and_ids_of_floating_point_are_warned_of_once(spark, caplog):
     rows = spark.sql("select 1 as n, 12345678d as customer, 1f as event")
     wanted = Wanted(key=["n", "customer"], dedup="event")

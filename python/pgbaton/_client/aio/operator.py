@@ -372,8 +372,8 @@ class OperatorCalls(Caller):
         ignored. Without tags and ids it selects nothing; with tags it reads all live jobs and
         the retained history.
 
-        A dedup_id is kept for the queue's retention period, so a new job with the dedup_id of a
-        deleted job is still a duplicate.
+        The dedup_id of a job that was completed, skipped or replaced is kept for the queue's
+        retention period, so a new job with it is still a duplicate.
 
         Raises InvalidState, psycopg.errors.ArraySubscriptError,
         psycopg.errors.NullValueNotAllowed, or psycopg.errors.InvalidParameterValue for a tag

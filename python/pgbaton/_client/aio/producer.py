@@ -280,7 +280,9 @@ class ProducerCalls(Caller):
                 20,000) mean n retries; None for the queue's setting.
             keys_if_undelivered (Iterable[Iterable[str]]): up to 100 key paths under which the
                 payload is stored if the job fails permanently.
-            dedup_id (Name): your own id for the job, so that the call can be repeated.
+            dedup_id (Name): your own id for the job, so that the call can be repeated; not
+                blank. A job that is cancelled or expires frees it. If a job of another type or
+                tenant has it, the call raises DuplicateJob whatever on_duplicate says.
             on_duplicate (str): what happens if the dedup_id already exists in the queue, or the
                 policy allows no further job of the key. error raises DuplicateJob, and skip
                 returns the id of the earlier job. replace substitutes the new job for an
@@ -376,8 +378,8 @@ class ProducerCalls(Caller):
         )
 
     async def job_id_of(self, queue: str, dedup_id: Name) -> int | None:
-        """The id of the job that was enqueued with this dedup_id; None if the dedup_id is unknown
-        or no longer retained.
+        """The id of the last job that was enqueued with this dedup_id, even if it was cancelled;
+        None if the dedup_id is unknown or no longer retained.
 
         Raises UnknownQueue or psycopg.errors.NullValueNotAllowed.
 
@@ -386,8 +388,8 @@ class ProducerCalls(Caller):
             dedup_id (Name): your own id for the job.
 
         Returns:
-            int | None: the id of the job that was enqueued with this dedup_id; None if the
-                dedup_id is unknown or no longer retained.
+            int | None: the id of the last job that was enqueued with this dedup_id, even if it
+                was cancelled; None if the dedup_id is unknown or no longer retained.
         """
         answer: int | None = await self._value(
             unchanged, "job_id_of", {"queue": text(queue), "dedup_id": name_text(dedup_id)}

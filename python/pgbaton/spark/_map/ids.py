@@ -19,7 +19,7 @@ from pyspark.sql.types import (
     TimestampType,
 )
 
-from pgbaton.spark._rows import ColumnOrName, existing
+from pgbaton.spark._rows import ColumnOrName, existing, is_blank
 
 MOST_BYTES = 1024
 HASHED = "sha256:"
@@ -37,7 +37,7 @@ def row_id(df: DataFrame, given: ColumnOrName | Sequence[ColumnOrName]) -> Colum
     text = texts[0]
     if len(texts) > 1:
         text = F.when(F.concat(*texts).isNotNull(), F.to_json(F.array(*texts)))
-    fits = F.octet_length(text).between(1, MOST_BYTES) & ~text.startswith(HASHED)
+    fits = (F.octet_length(text) <= MOST_BYTES) & ~is_blank(text) & ~text.startswith(HASHED)
     return F.when(fits, text).otherwise(F.concat(F.lit(HASHED), F.sha2(text, 256)))
 
 

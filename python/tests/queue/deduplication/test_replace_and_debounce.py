@@ -374,18 +374,18 @@ def test_concurrent_enqueues_of_one_dedup_id_leave_a_job(
 
 
 def test_a_replacement_takes_the_options_of_the_new_call(db: Session, sound: Sound) -> None:
-    """Its type too; the earlier job can be read as it was. The same id elsewhere is another."""
+    """The earlier job can be read as it was. The same id elsewhere is another."""
     create(db)
     db.rows("select pgbaton.create_queue('other')")
     elsewhere = db.enqueue("other", dedup_id="d", on_duplicate="replace")
     replacing = {"dedup_id": "d", "on_duplicate": "replace"}
     first = db.enqueue("q", "x", job_type="a", priority=200, tags=["t"], **replacing)
-    second = db.enqueue("q", job_type="b", **replacing)
+    second = db.enqueue("q", job_type="a", **replacing)
     fields: LiteralString = (
         "select job_type, priority, tags, singleton_key from pgbaton.get_job(%s)"
     )
     assert db.rows(fields, first) == [("a", 200, ["t"], "x")]
-    assert db.rows(fields, second) == [("b", 100, [], None)]
+    assert db.rows(fields, second) == [("a", 100, [], None)]
     assert state(db, elsewhere) == "pending"
     sound()
 
