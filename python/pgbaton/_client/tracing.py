@@ -28,7 +28,7 @@ def is_used() -> bool:
 
 
 def outgoing(headers: Headers | None) -> Headers | None:
-    """The headers of a new job, with the context of the current span.
+    """The headers of a new job, with the current span and baggage.
 
     Explicit headers take precedence. If the context is too large, only traceparent is kept.
     """
@@ -54,7 +54,7 @@ def outgoing_jobs(jobs: Iterable[NewJob]) -> Iterable[NewJob]:
 
 @contextmanager
 def within(headers: Headers | None) -> Iterator[None]:
-    """Makes the span context in the headers current."""
+    """Makes the span context and the baggage in the headers current."""
     if not headers or not is_used():
         yield
         return
@@ -88,9 +88,9 @@ def record_failure(
 def _current() -> dict[str, str]:
     if not is_used():
         return {}
-    from opentelemetry import propagate, trace
+    from opentelemetry import context, propagate
 
-    context: dict[str, str] = {}
-    if trace.get_current_span().get_span_context().is_valid:
-        propagate.inject(context)
-    return context
+    headers: dict[str, str] = {}
+    if context.get_current():  # baggage needs no span
+        propagate.inject(headers)
+    return headers

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import textwrap
 from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -128,6 +129,53 @@ def test_a_job_without_a_trace_begins_one(
         worker.run()
     [span] = consumers(spans)
     assert span.parent is None
+
+
+@contextmanager
+def with_baggage(**items: str) -> Iterator[None]:
+    from opentelemetry import baggage, context
+
+    current = context.get_current()
+    for name, value in items.items():
+        current = baggage.set_baggage(name, value, current)
+    token = context.attach(current)
+    try:
+        yield
+    finally:
+        context.detach(token)
+
+
+@pytest.mark.parametrize("kind", ["async", "thread", "process", "list", "async list"])
+def test_a_handler_has_the_baggage_of_its_own_job_only(
+    dsn: str, client: Client, tracer: Tracer, kind: str
+) -> None:
+    from traced_handlers import baggage_of
+
+    async def baggage_of_async(job: RunningJob) -> object:
+        return baggage_of(job)
+
+    def of_list(jobs: list[RunningJob]) -> dict[int, object]:
+        return {job.id: baggage_of(job) for job in jobs}
+
+    async def of_list_async(jobs: list[RunningJob]) -> dict[int, object]:
+        return of_list(jobs)
+
+    worker = Worker(dsn, capacity=1)
+    if kind.endswith("list"):
+        worker.batch_handler("mail", max_size=1)(of_list if kind == "list" else of_list_async)
+    else:
+        function = baggage_of_async if kind == "async" else baggage_of
+        worker.handler("mail", process=kind == "process")(function)
+    with with_baggage(customer="acme"), tracer.start_as_current_span("request"):
+        ids = [client.enqueue_job("mail")]
+    ids.append(client.enqueue_job("mail"))
+    with with_baggage(outside="any span"):
+        ids.append(client.enqueue_job("mail"))
+    with with_baggage(of="the worker"):
+        worker.run(burst=True)
+    assert [client.get_job(job_id).result for job_id in ids] == [
+        {"customer": "acme"}, {}, {"outside": "any span"}
+    ]  # fmt: skip
 
 
 def test_jobs_that_a_handler_enqueues_join_its_trace(

@@ -12,6 +12,7 @@ from pgbaton._runtime.outcomes import Failed, Outcome
 from pgbaton.models import ClaimedJob
 
 if TYPE_CHECKING:
+    from opentelemetry.context import Context
     from opentelemetry.trace import Span
 
 Note = Callable[[Outcome], None]
@@ -27,19 +28,28 @@ def consumer_span(run: Run) -> AbstractContextManager[Note]:
 
 @contextmanager
 def _span_of(run: Run) -> Iterator[Note]:
-    from opentelemetry import propagate, trace
-    from opentelemetry.context import Context
+    from opentelemetry import context, trace
 
     job = run.job
-    with trace.get_tracer("pgbaton").start_as_current_span(
-        f"process {job.queue}",
-        propagate.extract(job.headers or {}, Context()),
-        trace.SpanKind.CONSUMER,
-        attributes_of(job),
-        record_exception=False,
-        set_status_on_exception=False,
-    ) as span:
-        yield lambda outcome: note(span, run, outcome)
+    token = context.attach(_origin(job))  # as a mere parent it would not bring its baggage
+    try:
+        with trace.get_tracer("pgbaton").start_as_current_span(
+            f"process {job.queue}",
+            kind=trace.SpanKind.CONSUMER,
+            attributes=attributes_of(job),
+            record_exception=False,
+            set_status_on_exception=False,
+        ) as span:
+            yield lambda outcome: note(span, run, outcome)
+    finally:
+        context.detach(token)
+
+
+def _origin(job: ClaimedJob) -> Context:
+    """The span and baggage of the job's enqueue, and nothing of the worker's."""
+    from opentelemetry import context, propagate
+
+    return propagate.extract(job.headers or {}, context.Context())
 
 
 def attributes_of(job: ClaimedJob) -> dict[str, str | int]:
