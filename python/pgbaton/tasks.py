@@ -39,6 +39,7 @@ from pgbaton._serde.arguments import (
 )
 from pgbaton._serde.codec import DEFAULT_CODEC, Codec
 from pgbaton._serde.round_trip import HEADER, Metadata, loaded, metadata_of, stored, with_metadata
+from pgbaton._task_names import reserve_default_name
 from pgbaton._task_options import (
     HandlerOptions,
     TaskOptions,
@@ -495,6 +496,7 @@ def task[**P, R](
         TypeError: the function has arguments that cannot be passed by name or is already a task,
             the key names arguments that it lacks, an option is unknown, or a value has the wrong
             type.
+        ValueError: a function of another module has the same queue and default name.
     """
     required_text(queue)
     text(name)
@@ -524,7 +526,7 @@ def task[**P, R](
         check_function(function, "one with a name" if name is None else "one")
         if name is None and not hasattr(function, "__name__"):
             raise wrong_type(function, "a function with a name", "task(queue, name)")
-        return Task(
+        declared = Task(
             function,
             queue,
             name or function.__name__,
@@ -541,6 +543,9 @@ def task[**P, R](
             tenant,
             expire_early,
         )
+        if not name:
+            reserve_default_name(queue, function)
+        return declared
 
     return declare
 

@@ -467,7 +467,7 @@ def test_a_worker_refuses_tasks_that_it_cannot_run(worker: Worker) -> None:
         (ambiguous, "argument 'value' of ambiguous: Type unions"),
         (local, "is local: another process cannot import it"),
         (task("mail")(yielding), "yields, so a call of it would do nothing"),
-        (task("mail", process=True)(work), "is not what its module has as work: another"),
+        (task("mail", "w", process=True)(work), "is not what its module has as work: another"),
     ):
         with pytest.raises(TypeError, match=why):
             worker.add(wrong)
