@@ -556,7 +556,13 @@ def signature_of(function: Callable[..., Any]) -> inspect.Signature:
 
 
 def scoped(task_name: str, dedup_id: str | None) -> str | None:
-    """Scopes a dedup id to its task, so that tasks in one queue cannot collide."""
+    """Scopes a dedup id to its task, so that tasks in one queue cannot collide.
+
+    Raises:
+        BadArguments: it is blank, which the server could not see behind the task's name.
+    """
+    if dedup_id is not None and not dedup_id.strip():
+        raise BadArguments(f"the task_dedup_id of {task_name} is blank: use None for no id")
     return None if dedup_id is None else f"{json_value(task_name)}:{dedup_id}"
 
 

@@ -165,3 +165,11 @@ def test_forwarded_headers_do_not_change_another_value():
 def test_a_dedup_id_scoped_to_the_task():
     jobs = [taking(int, name=name, task_dedup_id=lambda value: value).job(17) for name in "ab"]
     assert [job["dedup_id"] for job in jobs] == ['"a":17', '"b":17']
+
+
+@pytest.mark.parametrize("blank", ["", " ", "\t\n"])
+def test_a_blank_dedup_id_of_a_task_is_refused(blank):
+    take = taking(str | None, task_dedup_id=lambda value: value)
+    with pytest.raises(BadArguments, match="task_dedup_id of take is blank"):
+        take.job(blank)
+    assert take.job(None)["dedup_id"] is None
