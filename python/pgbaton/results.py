@@ -8,6 +8,7 @@ from datetime import timedelta
 from hashlib import sha256
 from typing import Any, overload
 
+from pgbaton._client.exact_numbers import exact_results
 from pgbaton._serde.arguments import Json, argument, wrong_type
 from pgbaton.client import AsyncClient, Client
 from pgbaton.errors import UnknownJob
@@ -91,10 +92,12 @@ class JobHandle[R]:
         with argument("client"):
             if not isinstance(client, Client):
                 raise wrong_type(client, "a client", "a Client or an AsyncClient")
-        return self._value(client.wait_for_results([self.job_id], self.token, max_wait))
+        with exact_results():
+            return self._value(client.wait_for_results([self.job_id], self.token, max_wait))
 
     async def _result_async(self, client: AsyncClient, max_wait: timedelta | None) -> R:
-        return self._value(await client.wait_for_results([self.job_id], self.token, max_wait))
+        with exact_results():
+            return self._value(await client.wait_for_results([self.job_id], self.token, max_wait))
 
     def _value(self, outcomes: list[JobOutcome]) -> R:
         if not outcomes:

@@ -19,9 +19,11 @@ from typing import (
 )
 from uuid import UUID
 
+from pgbaton._client.exact_numbers import add_reader
 from pgbaton._client.producers import AsyncTarget, Target, producer_of
 from pgbaton._runtime.handlers.hooks import is_asynchronous, unbound
 from pgbaton._runtime.outcomes import UNSTORED, Rules
+from pgbaton._serde.annotations import has_decimal
 from pgbaton._serde.arguments import (
     JobOptions,
     Json,
@@ -122,6 +124,7 @@ class Task[**P, R]:
         self._headers: Callable[..., Any] | None = None
         self._override(options)
         update_wrapper(self, function, updated=())
+        add_reader(self, queue, (name, *aliases))
 
     def __repr__(self) -> str:
         return f"<task {self.name} of queue {self.queue}>"
@@ -370,6 +373,19 @@ class Task[**P, R]:
                 self._codec.check(hint)
             except TypeError as error:
                 raise TypeError(f"argument {name!r} of {self.name}: {error}") from error
+        add_reader(self, self.queue, (self.name, *self.aliases))  # it may be a copy
+
+    @property
+    def _needs_digits(self) -> bool:
+        """Asked during a claim, which an unresolved annotation must not fail."""
+        try:
+            return self._has_decimal
+        except Exception:
+            return False
+
+    @cached_property
+    def _has_decimal(self) -> bool:
+        return any(map(has_decimal, self._hints.values()))
 
     @cached_property
     def _hints(self) -> dict[str, Any]:

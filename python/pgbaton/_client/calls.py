@@ -15,6 +15,7 @@ from struct import Struct
 from typing import Any, get_type_hints
 from weakref import WeakSet
 
+from psycopg import AsyncCursor, Cursor
 from psycopg.abc import Buffer
 from psycopg.adapt import AdaptersMap, Dumper, Loader, PyFormat
 from psycopg.postgres import register_default_adapters, types
@@ -117,6 +118,13 @@ def column_names(result: PGresult | None) -> list[str]:
     """Cheaper than cursor.description, which looks up each column's type."""
     assert result is not None
     return [(name or b"").decode() for name in map(result.fname, range(result.nfields))]
+
+
+def jsonb_text(cursor: Cursor[Any] | AsyncCursor[Any], row: int, column: int) -> str:
+    """A value of the cursor's result as the server sent it."""
+    assert cursor.pgresult is not None
+    data = cursor.pgresult.get_value(row, column) or b""
+    return str(data[1:], cursor.connection.info.encoding)
 
 
 def unchanged(value: Any) -> Any:

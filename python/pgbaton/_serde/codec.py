@@ -6,13 +6,16 @@ import dataclasses
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
+from functools import partial
 from pathlib import PurePath
 from typing import Any
+from uuid import UUID
 
-from pgbaton._serde import pydantic_models
+from pgbaton._serde import digits, pydantic_models
+from pgbaton._serde.annotations import custom_classes_in, has_decimal
 from pgbaton._serde.arguments import DEFAULT, Json, NewJob, checked_iterable, json_value
-from pgbaton._serde.json_text import JsonText
-from pgbaton._serde.subclasses import base_of, converted, own_attributes
+from pgbaton._serde.json_text import JsonText, write
+from pgbaton._serde.subclasses import base_of, check_constructor, converted, own_attributes
 
 type Encode = Callable[[Any], Json]
 """Converts a payload or result to a JSON value."""
@@ -69,7 +72,8 @@ class Codec:
             hint (type): an annotation.
 
         Raises:
-            TypeError: it is not a supported annotation, or is a union that JSON cannot tell apart.
+            TypeError: it is not a supported annotation, is a union that JSON cannot tell apart, or
+                has a subclass of a supported type that cannot be made from its JSON.
         """
         import msgspec
 
@@ -79,6 +83,10 @@ class Codec:
             if not pydantic_models.has_model(hint):
                 raise
             pydantic_models.adapter(hint)
+        else:
+            if type(self).decode is Codec.decode:
+                for kind in custom_classes_in(hint):
+                    self._check_other(kind)
 
     def encode(self, value: Any) -> Json:
         """Converts a value to one that `json.dumps` accepts.
@@ -106,6 +114,11 @@ class Codec:
         import msgspec
 
         try:
+            if digits.are_any_kept() and (text := _exact_text(value, hint)):
+                kept: list[digits.Digits] = []  # for the models and subclasses inside
+                return msgspec.json.Decoder(
+                    hint, dec_hook=self._decode_other, float_hook=partial(digits.parse_float, kept)
+                ).decode(text)
             return msgspec.convert(value, hint, str_keys=True, dec_hook=self._decode_other)
         except msgspec.ValidationError as error:
             raise ValueError(str(error)) from error.__cause__
@@ -126,9 +139,17 @@ class Codec:
             try:
                 return self._fallback(value)
             except TypeError:
-                if not (isinstance(value, PurePath) or base_of(type(value))):
+                if not base_of(type(value)):
                     raise
         return _as_builtin(value)
+
+    def _check_other(self, kind: type[Any]) -> None:
+        if kind in self._own or hasattr(kind, "model_validate"):
+            return
+        if base := base_of(kind):
+            check_constructor(kind, base)
+        elif issubclass(kind, (list, tuple, set, frozenset, dict, UUID, *self._own)):
+            raise TypeError(f"{kind.__name__} cannot be decoded: add it to the codec")
 
     def _decode_other(self, kind: type[Any], value: Json) -> Any:
         if kind is object:  # anything, as Any
@@ -142,6 +163,16 @@ class Codec:
         if base := base_of(kind):
             return converted(Codec.decode(self, value, base), kind, base)
         raise TypeError(f"{kind.__name__} cannot be decoded: add it to the codec")
+
+
+def _exact_text(value: Any, hint: Any) -> str | None:
+    """The value as JSON with all its digits, if a Decimal may need some that its floats lack."""
+    if not (has_decimal(hint) and digits.are_kept_in(value)):
+        return None
+    try:
+        return write(digits.replaced(value, JsonText))
+    except TypeError:  # a worker's decoder has added other objects
+        return None
 
 
 def _as_builtin(value: Any) -> Any:

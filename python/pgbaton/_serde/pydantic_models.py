@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import lru_cache
-from typing import Any, get_args, get_type_hints, is_typeddict
+from operator import is_not
+from typing import Any, Self, get_args, get_type_hints, is_typeddict
+
+from pgbaton._serde import digits
+from pgbaton._serde.annotations import has_decimal
 
 STYLES: dict[str, dict[str, bool]] = {
     "": {"by_alias": True},
@@ -37,11 +41,15 @@ def dump(model: Any) -> Any:
 
 
 def load(kind: Any, value: Any) -> Any:
+    is_exact = _needs_digits(kind, value)
     try:
+        if is_exact:
+            return _with_digits(kind.model_validate, value)
         return kind.model_validate(value, **_lookup())
     except ValueError:
         with suppress(TypeError, ValueError):  # strict fields take a date as text only from JSON
-            return kind.model_validate_json(json.dumps(value), **_lookup())
+            model = kind.model_validate_json(json.dumps(value), **_lookup())
+            return _with_digits(kind.model_validate, value, strict=False) if is_exact else model
         raise
 
 
@@ -51,7 +59,58 @@ def load_annotated(hint: Any, value: Any) -> Any:
         text = json.dumps(value)
     except TypeError:  # already decoded, as by Spark's payload_schema
         return adapter(hint).validate_python(value, **_lookup())
-    return adapter(hint).validate_json(text, **_lookup())
+    if not _needs_digits(hint, value):
+        return adapter(hint).validate_json(text, **_lookup())
+    try:
+        return _with_digits(adapter(hint).validate_python, value)
+    except ValueError:
+        adapter(hint).validate_json(text, **_lookup())  # raises unless strict fields accept it
+        return _with_digits(adapter(hint).validate_python, value, strict=False)
+
+
+class _Number(float):
+    """pydantic makes a Decimal from the `str` of a float. From JSON text it would round it."""
+
+    __slots__ = ("_text",)
+    _text: str
+
+    def __new__(cls, text: str) -> Self:
+        number = super().__new__(cls, text)
+        number._text = text
+        return number
+
+    def __str__(self) -> str:
+        return self._text
+
+
+def _needs_digits(hint: Any, value: Any) -> bool:
+    return digits.are_any_kept() and has_decimal(hint) and digits.are_kept_in(value)
+
+
+def _with_digits(validate: Callable[..., Any], value: Any, **options: bool) -> Any:
+    return _with_plain_floats(validate(digits.replaced(value, _Number), **options, **_lookup()))
+
+
+def _with_plain_floats(value: Any) -> Any:
+    """Replaces each _Number that a field of any type has kept."""
+    if isinstance(value, _Number):
+        return float(value)
+    if isinstance(value, dict):
+        for key, part in value.items():
+            if (plain := _with_plain_floats(part)) is not part:
+                value[key] = plain
+    elif isinstance(value, list | tuple | set | frozenset):
+        items = [_with_plain_floats(item) for item in value]
+        if any(map(is_not, items, value, strict=True)):
+            return getattr(type(value), "_make", type(value))(items)
+    elif hasattr(value, "model_extra"):
+        _with_plain_floats([vars(value), value.model_extra])
+    elif dataclasses.is_dataclass(value):
+        for field in dataclasses.fields(value):
+            part = getattr(value, field.name, None)
+            if (plain := _with_plain_floats(part)) is not part:
+                object.__setattr__(value, field.name, plain)
+    return value
 
 
 def adapter(hint: Any) -> Any:

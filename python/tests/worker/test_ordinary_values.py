@@ -1,17 +1,19 @@
 """Subclasses and paths are accepted; a refusal names the part and quotes nothing."""
 
 import traceback
-from dataclasses import dataclass
+from collections import OrderedDict
+from dataclasses import dataclass, make_dataclass
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from pathlib import Path, PurePosixPath
 from typing import Any
+from uuid import UUID
 from zoneinfo import ZoneInfo
 
 import pydantic
 import pytest
 
-from pgbaton import BadArguments, Codec, task
+from pgbaton import BadArguments, Codec, Worker, task
 
 SECRET = "s3" + "cr3t"
 BERLIN = ZoneInfo("Europe/Berlin")
@@ -134,3 +136,60 @@ def test_a_refusal_names_the_part_and_quotes_no_value(value, place):
         taking(type(value)).job(value)
     assert place in str(refusal.value)
     assert SECRET not in "".join(traceback.format_exception(refusal.value))
+
+
+@pytest.mark.parametrize("zone", [None, UTC, BERLIN])
+@pytest.mark.parametrize("fold", [0, 1])
+def test_a_pandas_timestamp(zone, fold):
+    import pandas
+
+    value = pandas.Timestamp(datetime(2030, 10, 27, 2, 30, 0, 5, zone, fold=fold))
+    [arrived] = arriving(list[pandas.Timestamp], [value])
+    assert (repr(arrived), arrived.utcoffset()) == (repr(value), value.utcoffset())
+    with pytest.raises(BadArguments, match="as an equal datetime"):
+        taking(pandas.Timestamp).job(value + pandas.Timedelta(nanoseconds=1))
+
+
+@pytest.mark.parametrize("base", [*dict.fromkeys(base for base, _, _ in VALUES), PurePosixPath])
+@pytest.mark.parametrize("method", ["__new__", "__init__"])
+def test_a_subclass_with_another_constructor_is_refused_when_it_is_added(base, method):
+    kind = type("Sub", (base,), {method: lambda self, *parts, unit, **named: None})
+    with pytest.raises(TypeError, match=r"argument 'value' of take: Sub cannot be made .*'unit'"):
+        Worker("").add(taking(kind))
+
+
+class Registered:
+    pass
+
+
+@pytest.mark.parametrize("base", [list, tuple, set, frozenset, dict, UUID, Registered])
+def test_a_subclass_that_cannot_be_decoded_is_refused_until_the_codec_has_it(base):
+    kind, codec = type("Sub", (base,), {}), Codec()
+    codec.add(Registered, str, str)
+    holder = make_dataclass("Holder", [("items", dict[str, kind | None])])
+    with pytest.raises(TypeError, match="Sub cannot be decoded"):
+        Worker("").add(taking(holder, codec))
+    codec.add(kind, str, kind)
+    Worker("").add(taking(holder, codec))
+
+
+def test_a_codec_with_its_own_scheme_decides_what_it_decodes():
+    class Ordered(Codec):
+        def decode(self, value, hint):
+            return hint(value)
+
+    assert type(arriving(OrderedDict, OrderedDict(a=1), Ordered())) is OrderedDict
+
+
+@pytest.mark.parametrize("error", [ValueError, TypeError, AssertionError])
+@pytest.mark.parametrize(("base", "good", "bad"), [(str, "a@b", "a"), (bytes, b"a@b", b"a")])
+def test_a_subclass_may_validate_its_value(error, base, good, bad):
+    class Address(base):
+        def __new__(cls, value):
+            if not value.endswith(good[1:]):
+                raise error("no address")
+            return super().__new__(cls, value)
+
+    assert type(arriving(Address, Address(good))) is Address
+    with pytest.raises(BadArguments, match="no address"):
+        taking(Address).job(bad)
