@@ -1,7 +1,8 @@
 -- For the supervisor of a worker process that has died: takes the jobs of the workers that ran in it, and returns how
 -- many they held. A single job is taken as the cause: its attempt fails with error_message, and it runs again at once
 -- if it has another. Several jobs go back to their places without losing an attempt, so the supervisor must then run
--- jobs one at a time to find the cause. The audit log gets a row for each queue in which they held jobs.
+-- jobs one at a time to find the cause; but a job on its last attempt fails. The audit log gets a row for each queue in
+-- which they held jobs.
 -- A call that finds none changes nothing, so it can be repeated.
 -- worker_ids: the workers that ran in the process.
 -- error_message: how it died; not empty.
@@ -53,7 +54,12 @@ begin
         perform pgbaton._recover(
             array(select s::pgbaton.span from unnest(v_spans) as s where s.state = 'cancelling'), error_message
         );
-        perform pgbaton._release(array(select s::pgbaton.span from unnest(v_spans) as s where s.state = 'active'), '0');
+        perform pgbaton._recover(
+            pgbaton._release_unless_last(
+                array(select s::pgbaton.span from unnest(v_spans) as s where s.state = 'active')
+            ),
+            error_message
+        );
     end if;
     perform pgbaton._audit(
         'report_crash', (select q.name from pgbaton.queue as q where q.id = s.queue_id),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from dataclasses import replace
+from datetime import timedelta
 from typing import Any
 
 from pgbaton._connection.policy import Dsn
@@ -12,6 +13,7 @@ from pgbaton._runtime.handlers.coding import Coding
 from pgbaton._runtime.handlers.hooks import Hooks
 from pgbaton._runtime.handlers.routing import Handlers
 from pgbaton._runtime.jobs.run import RunningJob
+from pgbaton._runtime.outcomes import Snooze
 from pgbaton._runtime.settings import Settings
 from pgbaton._runtime.supervisor import Supervisor
 from pgbaton.schedules import Declaration
@@ -59,6 +61,20 @@ class WorkerInternals:
         """Tells the check for leftovers which payloads the queue's present handlers can run."""
         for handler in self.handlers.of_queue(queue):
             self._worker._checks[id(handler)] = check
+
+    def limit_attempts(self, queue: str, job_type: str, max_attempts: int) -> None:
+        """Gives a task's max_attempts to its jobs that have none, whichever handler takes them."""
+        self.handlers.max_attempts[queue, job_type] = max_attempts
+
+    def limit_attempts_of(self, job: RunningJob, max_attempts: int) -> None:
+        """For a handler that has only now imported the job's task. Call it before the task.
+
+        Raises:
+            Snooze: the job may lack the limit, and gets it with its next claim.
+        """
+        self.limit_attempts(job.queue, job.job_type, max_attempts)
+        if job._run.task_attempts is None and job.max_attempts != max_attempts:
+            raise Snooze(timedelta(0))
 
     def keep_only(self, queues: Collection[str]) -> None:
         """Removes the handlers, schedules and capacities of all other queues.

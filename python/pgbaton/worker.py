@@ -395,6 +395,8 @@ class Worker:
         self._checks[id(handler)] = lambda job: task.arguments(job.payload, job.headers)
         for job_type in (task.name, *task.aliases):
             self._handlers.add(task.queue, job_type, handler)
+            if (most := task.options.get("max_attempts")) is not None:
+                self._handlers.max_attempts[task.queue, job_type] = most
         for schedule in task.schedules:
             add_timer(self._hooks.timers, task.queue, schedule, task.job(**schedule.arguments))
         self._added[task.queue, task.name] = task.function
@@ -596,9 +598,10 @@ class Worker:
         """Stops a running worker, from any thread: it stops claiming and lets handlers finish.
 
         Jobs that have not started, and jobs still running after shutdown_timeout, are released
-        without using an attempt. A handler that cannot be interrupted keeps its job until it or the
-        process ends. Called before the first run, for example while its thread is still starting,
-        it makes that run end immediately. After a run it does nothing.
+        without using an attempt; but a last attempt that has started fails. A handler that cannot
+        be interrupted keeps its job until it or the process ends. Called before the first run, for
+        example while its thread is still starting, it makes that run end immediately. After a run
+        it does nothing.
 
         Args:
             now (bool): without waiting for handlers; default false.

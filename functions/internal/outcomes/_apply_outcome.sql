@@ -16,14 +16,15 @@ declare
     v_cancelled pgbaton.span[];
     v_unreserved pgbaton.span[];
 begin
-    if outcome not in ('failed', 'released', 'deferred', 'cancelled', 'unstarted')
+    if outcome not in ('failed', 'released', 'deferred', 'cancelled', 'unstarted', 'interrupted', 'abandoned')
         or outcome = 'deferred' and run_in is null
     then
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('job %s has the outcome "%s"', job_ids[1], left(outcome, 100)),
-            hint = 'Pass completed, failed, released, cancelled, unstarted, or deferred with run_in.';
-    elsif outcome = 'failed' then
+            hint = 'Pass completed, failed, released, interrupted, abandoned, cancelled, unstarted, or deferred with '
+                'run_in.';
+    elsif outcome in ('failed', 'interrupted', 'abandoned') then
         perform pgbaton._check_messages(messages);
     end if;
     perform pgbaton._check_ids(job_ids), pgbaton._check_duration('run_in', run_in);
@@ -54,14 +55,14 @@ begin
     if v_cancelled is not null then
         perform pgbaton._finish_attempts(
             v_cancelled, case when outcome in ('failed', 'cancelled') then 'stopped_with_retry' else 'stopped' end,
-            null, job_ids, case when outcome <> 'deferred' then messages end
+            null, job_ids, case when outcome not in ('deferred', 'interrupted', 'abandoned') then messages end
         );
     end if;
     if v_running is not null then
         perform pgbaton._finish_attempts(v_running, outcome, null, job_ids, messages, stacks, retryable, run_in);
     end if;
     -- Reserved jobs that the caller named went back to the queue with their batch, so their verdict is ok too.
-    if outcome in ('released', 'unstarted') and cardinality(v_unreserved) > 0 then
+    if outcome in ('released', 'unstarted', 'interrupted', 'abandoned') and cardinality(v_unreserved) > 0 then
         v_spans := v_spans || array(
             select pgbaton._leased_part(s, g.id, g.id, s, s.state)
             from unnest(v_unreserved) as s, generate_series(s.lo, s.hi) as g (id)

@@ -175,6 +175,11 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "was_executing": "boolean",
         "lease_token": "bigint",
     },
+    "adopt_max_attempts": {
+        "job_ids": "bigint[]",
+        "lease_token": "bigint",
+        "max_attempts": "integer",
+    },
     "claim_announced": {
         "worker_id": "text",
         "filter_id": "bigint",

@@ -52,6 +52,8 @@ LONG_NUMBER = re.compile(r"(?<!\d)\d{1000}|\d[eE][+-]?\d{3,}(?:[,\]}\s]|$)")
 UNSTORED = "the handler's work was done, but its result could not be stored"
 """Also the note of an exception that was raised while a result was encoded. Such an exception fails
 its job permanently, and neither rules nor `around` hooks see it."""
+BY_SHUTDOWN = "its last attempt was interrupted by a shutdown, and may have done part of its work"
+WITH_ITS_LIST = "its last attempt was interrupted along with another job of its list"
 GAVE_UP = "the handler gave up"
 ASKED_FOR_RETRY = "the handler asked for a retry"
 CAUSED_BY = "; caused by "
@@ -257,6 +259,14 @@ class Unstarted(Released):
 
     is_counted: bool = False
     """Whether it appears in the worker's `Counts`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Interrupted(Released):
+    """The handler was cut short. On its last attempt, the server fails the job with `reason`."""
+
+    is_abandoned: bool = False
+    """It ends with the process, so another worker must run the failure hooks."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from typing import Any
 
 from pgbaton._client.protocol import Subscription
 from pgbaton._runtime.decisions.held_jobs import outcome_without_call
+from pgbaton._runtime.handlers.attempts import by_task_attempts, note_adopted, note_task_attempts
 from pgbaton._runtime.handlers.batch import Batch, jobs_per_slot
 from pgbaton._runtime.handlers.hooks import Around, Failure, Observer, Surrounding
 from pgbaton._runtime.handlers.invoke import run_async, run_sync
@@ -160,6 +161,10 @@ class Running:
             )
             for job in exchange.jobs
         ]
+        differing = note_task_attempts(runs, self._handlers.max_attempts)
+        for most, own in by_task_attempts(differing).items():
+            ids, token = [run.job.id for run in own], own[0].job.lease_token
+            note_adopted(own, await self._target.call("adopt_max_attempts", ids, token, most))
         await self._progress.load(exchange.jobs)
         if retried := {run.job.id: run for run in runs if may_share_retry(run)}:
             for found in await self._target.call("isolated_jobs", runs[0].job.lease_token):
@@ -282,7 +287,7 @@ class Running:
             return None
         kind = count_of(outcome, answer)
         getattr(self._ran, kind, self._ran.released).append(run.job.id)
-        if (incident := incident_of(outcome, answer)) is None:
+        if (incident := incident_of(run, outcome, answer)) is None:
             return None
         failure = incident.failure(run.job)
         await self._notify(self._hooks.observers_of(failure, incident.is_new_error), failure)

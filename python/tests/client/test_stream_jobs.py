@@ -417,6 +417,7 @@ def test_jobs_that_the_client_takes_back_are_seen_at_once(
 
 
 ENDS_NO_RUNNING_JOB = {
+    "adopt_max_attempts",
     "isolate_jobs",
     "isolated_jobs",
     "failed_attempts",

@@ -49,6 +49,7 @@ ENDINGS = {
 # These need a lease that has not been recovered.
 HOLDINGS = {
     "released": report(outcomes("'outcome', 'released'")),
+    "interrupted": report(outcomes("'outcome', 'interrupted', 'error_message', 'no'")),
     "deferred": report(outcomes("'outcome', 'deferred', 'run_in', '1 s'")),
     "cancelled": report(outcomes("'outcome', 'cancelled'")),
     "release_jobs": f"select verdict from pgbaton.release_jobs({ALL}, {TOKEN})",
@@ -68,6 +69,8 @@ SILENT = {
     "complete_announced with a result": "select 'ok'"
     f" from pgbaton.complete_announced({ONE}, {TOKEN}, '1') where is_stored",
     "claimed_jobs": f"select 'ok' from pgbaton.claimed_jobs({TOKEN}) where id = any ({ALL})",
+    "adopt_max_attempts": "select 'ok'"
+    f" from pgbaton.adopt_max_attempts({ALL}, {TOKEN}, 9) as m where m > 0",
     "isolate_jobs": f"select 'ok' where pgbaton.isolate_jobs({ALL}, {TOKEN}) > 0",
     "isolated_jobs": f"select 'ok' from pgbaton.isolated_jobs({TOKEN}) where job_id = any ({ALL})",
 }

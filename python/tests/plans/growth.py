@@ -105,6 +105,7 @@ LISTS = {
     },
     "claimed": {
         "claimed_jobs": "claimed_jobs(<token>)",
+        "adopt_max_attempts": "adopt_max_attempts(<ids>, <token>, 9)",
         "complete_claim": "complete_claim(<token>)",
         "complete_jobs": f"complete_jobs(<ids>, <token>, {TEXTS}::jsonb[])",
         "extend_leases": "extend_leases(<ids>, <token>)",

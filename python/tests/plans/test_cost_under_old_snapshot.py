@@ -513,6 +513,7 @@ NOT_COUNTED = {
     "report_leftovers": "a few times a minute",
     "report_crash": "once for each crash",
     "isolate_jobs": "once for each crash",
+    "adopt_max_attempts": "locks what a key batch locks, and updates a job once",
     "first_deliveries": "reads the rows that job_statuses reads",
     "last_progress": "reads the two rows that report_progress reads",
     "isolated_jobs": "reads what claimed_jobs reads, and nothing without suspects",

@@ -13,6 +13,7 @@ import pytest
 from test_bounds import Cost, Counter
 
 CLAIMED = {
+    "adopt_max_attempts": "select pgbaton.adopt_max_attempts(%(ids)s, %(token)s, 9)",
     "complete_jobs": "select pgbaton.complete_jobs(%(ids)s, lease_token => %(token)s)",
     "extend_leases": "select pgbaton.extend_leases(%(ids)s, %(token)s)",
     "fail_jobs": "select pgbaton.fail_jobs(%(ids)s, array_fill('no'::text, array[%(jobs)s]), %(token)s)",  # noqa: E501

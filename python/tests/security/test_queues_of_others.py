@@ -38,6 +38,7 @@ CALLS = {
     "worker_heartbeat": "select pgbaton.worker_heartbeat('theirs')",
     "mark_worker_unresponsive": "select pgbaton.mark_worker_unresponsive('theirs')",
     "report_crash": "select pgbaton.report_crash('{theirs}', 'no')",
+    "adopt_max_attempts": "select pgbaton.adopt_max_attempts(array[%(job)s], %(token)s, 9)",
     "isolate_jobs": "select pgbaton.isolate_jobs(array[%(job)s], %(token)s)",
     "isolated_jobs": "select * from pgbaton.isolated_jobs(%(token)s)",
     "job_statuses": "select * from pgbaton.job_statuses(array[%(job)s])",

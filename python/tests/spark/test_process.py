@@ -73,11 +73,9 @@ def test_a_backlog_with_retries_a_failure_and_a_scheduled_job(
     assert (counts(again), again.failed_earlier) == ((0, 0, 3, 1, 0), 1)
 
 
-@pytest.mark.parametrize(
-    ("max_attempts", "options"), [(1, {"key_batch_size": 5}), (2, {"max_size": 10})]
-)
-def test_jobs_that_kill_their_process_fail_alone(spark, dsn, conn, client, max_attempts, options):
-    client.create_fifo_queue("q", max_attempts=max_attempts, on_exhausted="continue")
+@pytest.mark.parametrize("options", [{"key_batch_size": 5}, {"max_size": 10}])
+def test_jobs_that_kill_their_process_fail_alone(spark, dsn, conn, client, options):
+    client.create_fifo_queue("q", max_attempts=2, on_exhausted="continue")
     client.enqueue_batch("q", list(range(40)), [f"k{n % 10}" for n in range(40)])
 
     def work(given):
@@ -93,8 +91,8 @@ def test_jobs_that_kill_their_process_fail_alone(spark, dsn, conn, client, max_a
         " where attempt <> 1 or state <> 'completed' order by id"
     )
     assert charged.fetchall() == [
-        (13, max_attempts, "the process of the handler exited with code 3"),
-        (26, max_attempts, "the process of the handler was killed by SIGKILL"),
+        (13, 2, "the process of the handler exited with code 3"),
+        (26, 2, "the process of the handler was killed by SIGKILL"),
     ]
 
 

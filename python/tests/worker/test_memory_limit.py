@@ -19,7 +19,7 @@ LIMIT = 4000
 def run(dsn, client, tmp_path):
     """Runs the jobs in order, in one process at a time. Returns them and their numbers of calls."""
 
-    def run(*payloads, max_attempts=1):
+    def run(*payloads, max_attempts=3, retry_delay="1 hour"):
         log = tmp_path / "calls"
         worker = Worker(dsn, capacity=1)
         rules = {KeyError: Snooze("1 hour")}
@@ -31,6 +31,7 @@ def run(dsn, client, tmp_path):
                 {"log": str(log), **payload},
                 job_type=payload.get("type", ""),
                 max_attempts=max_attempts,
+                retry_delay=retry_delay,
             )
             for payload in payloads
         ]
@@ -49,9 +50,15 @@ def test_what_an_earlier_job_kept_costs_no_attempt(run, then, caplog):
     assert f"job {jobs[1].id} of queue mail starts again in a new process" in caplog.text
 
 
+def test_a_last_attempt_starts_only_once(run):
+    jobs, calls = run({"keep": 2500}, {"use": 2500}, {"use": LIMIT}, max_attempts=1)
+    assert ([job.state for job in jobs], calls) == (["completed", "completed", "failed"], [1, 1, 1])
+
+
 def test_a_job_that_needs_too_much_fails_and_the_next_gets_a_new_process(run):
     jobs, calls = run({"use": LIMIT}, {}, {"use": LIMIT})
-    assert [job.state for job in jobs] == ["failed", "completed", "failed"]
+    assert [job.state for job in jobs] == ["retry", "completed", "retry"]
+    assert {job.attempt for job in jobs} == {1}
     assert calls == [1, 1, 2]
     assert all(job.error_message.startswith("MemoryError") for job in jobs[::2])
 
@@ -74,25 +81,25 @@ def test_a_process_that_another_handler_filled_is_not_used(run):
 
 
 def test_the_retry_of_a_hidden_memory_error_gets_a_new_process(run):
-    jobs, _ = run({"keep": 2500}, {"use": 2500, "then": "hide"}, max_attempts=2)
+    jobs, _ = run({"keep": 2500}, {"use": 2500, "then": "hide"}, retry_delay="0")
     assert (jobs[1].state, jobs[1].attempt) == ("completed", 2)
 
 
 @pytest.mark.parametrize(
-    ("keep", "answer", "state"),
+    ("keep", "answer", "state", "attempt"),
     [
-        (2500, "quote", "failed"),
-        (2500, "fail", "failed"),
-        (2500, "rule", "retry"),
-        (2500, "native retry", "failed"),
-        (2500, "native snooze", "retry"),
-        (2500, "native group", "failed"),
-        (0, "native", "failed"),
+        (2500, "quote", "retry", 1),
+        (2500, "fail", "failed", 1),
+        (2500, "rule", "retry", 0),
+        (2500, "native retry", "retry", 1),
+        (2500, "native snooze", "retry", 0),
+        (2500, "native group", "failed", 1),
+        (0, "native", "retry", 1),
     ],
 )
-def test_an_error_that_only_mentions_memory_keeps_its_outcome(run, keep, answer, state):
+def test_an_error_that_only_mentions_memory_keeps_its_outcome(run, keep, answer, state, attempt):
     jobs, calls = run({"keep": keep}, {"answer": answer})
-    assert (jobs[1].state, calls) == (state, [1, 1])
+    assert (jobs[1].state, jobs[1].attempt, calls) == (state, attempt, [1, 1])
 
 
 def test_what_native_code_says_in_a_full_process_costs_no_attempt(run):

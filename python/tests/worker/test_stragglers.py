@@ -162,6 +162,19 @@ def test_a_stopped_process_ends_and_releases_the_job(client, start, host, job_ty
     assert (job.state, job.attempt) == ("retry", 0)
 
 
+def test_a_last_attempt_that_ends_with_the_process_fails(dsn, client, start):
+    process, job_id = start("command", "thread", max_attempts=1)
+    process.terminate()
+    assert process.wait(PATIENCE) == 0
+    job = client.get_job(job_id)
+    assert job.state == "failed"
+    assert "shutdown" in job.error_message
+    successor, dead = Worker(dsn), []
+    successor.handler(job.queue)(print)
+    successor.on_failed_for_good(lambda failure: dead.append(failure.job.id))
+    assert (successor.run(burst=True).completed, dead) == (0, [job_id])
+
+
 @pytest.mark.parametrize(
     "job_type", ["timed thread", "timed coroutine", "timed pool", "timed offloading"]
 )

@@ -79,6 +79,40 @@ class WorkerCalls(Caller):
             lease_token=integer(lease_token),
         )
 
+    def adopt_max_attempts(
+        self, job_ids: Iterable[int], lease_token: int, max_attempts: int
+    ) -> list[int]:
+        """For a worker whose code limits the attempts of a job type: stores that limit with each of
+        these claimed jobs that has none of its own.
+
+        It then applies like that of an enqueue. Call it before the jobs start. The current
+        attempt is never beyond the stored limit, and an operator's extra attempts are added to
+        it.
+
+        Returns the attempts that each job may use, in input order; 0 for a job that the claim
+        does not hold.
+
+        Raises psycopg.errors.ArraySubscriptError, psycopg.errors.NullValueNotAllowed or
+        psycopg.errors.InvalidParameterValue.
+
+        Args:
+            job_ids (Iterable[int]): the jobs' ids.
+            lease_token (int): from the claim.
+            max_attempts (int): attempts per job, 1 to 1000000000.
+
+        Returns:
+            list[int]: the attempts that each job may use, in input order.
+        """
+        return self._values(
+            int,
+            "adopt_max_attempts",
+            {
+                "job_ids": integers(job_ids),
+                "lease_token": integer(lease_token),
+                "max_attempts": integer(max_attempts),
+            },
+        )
+
     def claim_announced(
         self,
         worker_id: str,
@@ -841,10 +875,13 @@ class WorkerCalls(Caller):
             outcomes (Iterable[JobReport]): a JSON array of objects with job_id, lease_token and
                 outcome. The outcome is completed (the default; takes result), failed
                 (error_message; optional error_stack, retryable, run_in), released, deferred
-                (run_in; optional error_message), unstarted or cancelled. Released, deferred and
-                unstarted jobs lose no attempt, and unstarted ones do not count against a rate.
-                For a job that is being cancelled, every outcome but completed acknowledges the
-                cancellation. In Python, each is a JobReport. Default [].
+                (run_in; optional error_message), unstarted, interrupted, abandoned or cancelled.
+                Released, deferred and unstarted jobs lose no attempt, and unstarted ones do not
+                count against a rate. An interrupted job is released too, but on its last attempt
+                it fails with error_message, which is required. So does an abandoned one, whose
+                failure take_lease_failures then returns. For a job that is being cancelled,
+                every outcome but completed acknowledges the cancellation. In Python, each is a
+                JobReport. Default [].
             worker_id (str): the worker's name, 1 to 255 bytes. Without it, nothing is claimed.
             subscriptions (Iterable[Subscription]): a JSON array of objects with queue and
                 job_type, where a missing field matches all; None is all jobs. An entry with a
@@ -913,8 +950,9 @@ class WorkerCalls(Caller):
 
         A single job is taken as the cause: its attempt fails with error_message, and it runs
         again at once if it has another. Several jobs go back to their places without losing an
-        attempt, so the supervisor must then run jobs one at a time to find the cause. The audit
-        log gets a row for each queue in which they held jobs.
+        attempt, so the supervisor must then run jobs one at a time to find the cause; but a job
+        on its last attempt fails. The audit log gets a row for each queue in which they held
+        jobs.
 
         A call that finds none changes nothing, so it can be repeated.
 

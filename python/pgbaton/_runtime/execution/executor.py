@@ -249,6 +249,18 @@ class Executor:
                 if slot.runs:
                     self._give_back(slot)
 
+    def give_back_ahead(self, slots: Iterable[Slot]) -> None:
+        """Gives back jobs of a new claim that must not wait for a slot."""
+        for slot in slots:
+            if slot.runs:
+                self._give_back(slot)
+        self._pace.cool_down()
+
+    def defer(self, slots: Iterable[Slot]) -> None:
+        """Gives back jobs of a new claim that cannot start yet."""
+        for slot in slots:
+            self._end_unstarted(slot, Released(timedelta(seconds=timing.BUSY_KEY_DELAY)))
+
     def _give_back_late(self) -> None:
         self.give_back_waiting()
         self._pace.cool_down()

@@ -12,7 +12,7 @@ import psycopg
 from pgbaton._runtime import timing
 from pgbaton._runtime.execution.pool import HandlerPool
 from pgbaton._runtime.jobs.slots import Slot
-from pgbaton._runtime.outcomes import Released
+from pgbaton._runtime.outcomes import BY_SHUTDOWN, Interrupted
 from pgbaton._runtime.reporting.reporter import Reporter
 from pgbaton._runtime.shared.context import Context
 
@@ -53,8 +53,9 @@ class Stragglers:
                 overdue.append(run.job)
                 message = "loses its attempt, since its handler ends with the process"
             else:
-                reporter.add(slot, run, Released())
-                message = "is released, since its handler ends with the process"
+                reporter.add(slot, run, Interrupted(is_abandoned=True, reason=BY_SHUTDOWN))
+                what = "fails permanently" if run.is_last_attempt else "is released"
+                message = f"{what}, since its handler ends with the process"
             context.log.job(logging.WARNING, "abandoned", run.job, message)
             slot.lose()
             context.slots.vacate(slot)

@@ -25,9 +25,7 @@ GOLDEN_RATIO = 0.618
 
 def may_share_retry(run: Run) -> bool:
     """Whether it is a retry of a batch handler's job that can be in a list with others."""
-    job = run.job
-    is_last = job.max_attempts is not None and job.attempt >= job.max_attempts
-    return job.attempt > 1 and not is_last and (run.handler.max_size or 1) > 1
+    return run.job.attempt > 1 and not run.is_last_attempt and (run.handler.max_size or 1) > 1
 
 
 def trial_for(runs: Sequence[Run]) -> Run | None:

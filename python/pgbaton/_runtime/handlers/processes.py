@@ -223,10 +223,11 @@ class Processes:
 
         Only a fresh process shows that a job exceeds its memory_limit. In any other, earlier jobs
         may have left too little, so the job is released, and gets a fresh one when it comes back.
-        A second call without a claim would evade rate limits and pauses.
+        A second call without a claim would evade rate limits and pauses. A last attempt must not
+        start twice, so it gets a fresh process at once.
         """
         limit = run.handler.memory_limit
-        child = self._start() if self._needs_fresh(run.job.id) else self._take(limit)
+        child = self._start() if self._needs_fresh(run) else self._take(limit)
         may_repeat = limit is not None and not child.is_fresh
         outcome = self._run_in(child, run)
         is_over = has_returned(outcome) or run.cancel_reason or self._is_closed
@@ -236,12 +237,13 @@ class Processes:
             return Released(instead_of=outcome if isinstance(outcome, Failed) else NO_MEMORY)
         return outcome
 
-    def _needs_fresh(self, job_id: int) -> bool:
+    def _needs_fresh(self, run: Run) -> bool:
         """If so, it takes the place of an idle process."""
         with self._lock:
-            if job_id not in self._released:
+            if run.job.id in self._released:
+                self._released.remove(run.job.id)
+            elif run.handler.memory_limit is None or not run.is_last_attempt:
                 return False
-            self._released.remove(job_id)
             if self._idle:
                 self._retire(self._idle.pop(0))
             return True

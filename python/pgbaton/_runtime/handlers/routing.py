@@ -15,6 +15,8 @@ class Handlers:
 
     def __init__(self) -> None:
         self._handlers: dict[str, dict[str | None, Handler]] = {}
+        self.max_attempts: dict[tuple[str, str], int] = {}
+        """Those of tasks, by queue and job type. Any thread may add to it."""
 
     def add(self, queue: str, job_type: str | None, handler: Handler) -> None:
         of_queue = self._handlers.setdefault(queue, {})

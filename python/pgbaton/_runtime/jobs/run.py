@@ -15,11 +15,14 @@ from pgbaton._runtime.delays import SHORTEST_SNOOZE
 from pgbaton._runtime.jobs.link import NO_WORKER, Link
 from pgbaton._runtime.jobs.pauses import ClaimPauses
 from pgbaton._runtime.outcomes import (
+    BY_SHUTDOWN,
     CURRENT_JOB,
     NO_RESULT,
+    WITH_ITS_LIST,
     Cancelled,
     Completed,
     Failed,
+    Interrupted,
     Outcome,
     Released,
     Rules,
@@ -244,6 +247,8 @@ class Run:
     pauses: ClaimPauses | None = None
     """Those that handlers have asked for since its claim."""
     link: Link = NO_WORKER
+    task_attempts: int | None = None
+    """The max_attempts of its task, if the worker knew of one at its claim."""
 
     # Written by its owner
     state: RunState = "claimed"
@@ -305,6 +310,10 @@ class Run:
         return self.pauses.cover(self.job) and not self.cancel_reason
 
     @property
+    def is_last_attempt(self) -> bool:
+        return self.job.max_attempts is not None and self.job.attempt >= self.job.max_attempts
+
+    @property
     def effect_of_cancel(self) -> str:
         """What `cancel` does to the handler, for the log. A thread can only be asked."""
         is_interruptible = self.handler.kind != "thread" or (
@@ -364,6 +373,12 @@ class Run:
             outcome = Stopped()
         if reason is None and self.has_seen_stop and isinstance(outcome, Stopped):
             reason = "shutdown"
+        if reason == "shutdown" and self.is_called and not isinstance(outcome, Released):
+            is_by_list = self.handler.max_size is not None and not self.link.is_stopping
+            why = WITH_ITS_LIST if is_by_list else BY_SHUTDOWN
+            return Interrupted(
+                reason=f"{why}: {outcome.message}" if isinstance(outcome, Failed) else why
+            )
         if reason == "shutdown" or (reason is None and _yields(outcome) and self.link.is_stopping):
             return Released()  # which keeps its place and its key
         if reason == "timeout" and not isinstance(outcome, Failed):

@@ -192,7 +192,7 @@ class Reporter:
         kind = count_of(outcome, answer)
         if kind != "given_back" or not isinstance(outcome, Unstarted) or outcome.is_counted:
             self.counts[kind] += 1
-        if kind != "completed" and (incident := incident_of(outcome, answer)):
+        if kind != "completed" and (incident := incident_of(run, outcome, answer)):
             self._failure_hooks.notify(run, incident)
         elif isinstance(outcome, Released) and outcome.instead_of and kind != "stopped":
             message = (

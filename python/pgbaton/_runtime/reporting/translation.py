@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
+from typing import Any
 
 from psycopg.errors import UntranslatableCharacter
 
@@ -13,6 +14,7 @@ from pgbaton._runtime.jobs.run import Run, RunningJob
 from pgbaton._runtime.outcomes import (
     Completed,
     Failed,
+    Interrupted,
     Outcome,
     Released,
     Unstarted,
@@ -64,6 +66,9 @@ def _of_unfinished(run: Run, outcome: Outcome, keep_stacks: bool, announces: boo
         return report("cancelled")
     if isinstance(outcome, Unstarted):
         return report("unstarted")
+    if isinstance(outcome, Interrupted):
+        kind: Any = "abandoned" if outcome.is_abandoned else "interrupted"
+        return report(kind, error_message=outcome.reason)
     if outcome == Released():
         return report("released")
     return report(
@@ -102,7 +107,7 @@ class Incident:
         )
 
 
-def incident_of(outcome: Outcome, answer: ReportedJob) -> Incident | None:
+def incident_of(run: Run, outcome: Outcome, answer: ReportedJob) -> Incident | None:
     """None if the stored outcome is no cause for alarm."""
     is_final, deadline = answer.state is JobState.FAILED, answer.missed_deadline
     if isinstance(outcome, Failed):
@@ -110,12 +115,15 @@ def incident_of(outcome: Outcome, answer: ReportedJob) -> Incident | None:
         return None if is_cancelled else Incident(outcome, is_final, deadline)
     if not isinstance(outcome, Released):
         return None
+    if is_final and isinstance(outcome, Interrupted) and run.is_last_attempt:
+        return None if outcome.is_abandoned else Incident(Failed(outcome.reason or ""), is_final)
     if is_final:  # in a stately queue
         return Incident(Failed("another job of its key waits to be retried"), is_final)
     if deadline is None:
         return None
-    what = "it was interrupted" if outcome == Released() else "it was snoozed"
-    return Incident(Failed(outcome.reason or what), missed_deadline=deadline, is_new_error=False)
+    is_snooze = not isinstance(outcome, Interrupted) and outcome != Released()
+    what = (outcome.reason or "it was snoozed") if is_snooze else "it was interrupted"
+    return Incident(Failed(what), missed_deadline=deadline, is_new_error=False)
 
 
 def incident_of_expired(job: ExpiredJob) -> Incident:

@@ -242,7 +242,7 @@ class Supervisor:
         self._isolated_jobs = max(FEWEST_ISOLATED_JOBS, 2 * held)
         if held > 1:  # otherwise the server has recorded a failed attempt
             message = (
-                f"a worker's process died while it held {held} jobs. They lose no attempt, and run"
+                f"a worker's process died while it held {held} jobs. Those with another attempt run"
                 " one at a time to find the cause"
             )
             self._tell(Notice("crash", message))
