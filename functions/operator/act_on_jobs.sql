@@ -11,7 +11,8 @@
 -- priority: for prioritize, which needs one.
 -- dry_run: only counts the jobs, and allows max_rows up to 10,000.
 -- done: how many jobs it changed or, with dry_run, would change.
--- passed_over: jobs that were changed concurrently, or for which the queue's policy does not allow the action.
+-- passed_over: jobs that were changed concurrently, or for which the single-job call would refuse the action
+-- because of the queue's policy, a deadline or a dependency.
 -- next_after: pass it as after to continue; null when there are no more. The calls together cover the jobs that matched
 -- at the first one and still do, once each; jobs that are enqueued or fail later are left alone.
 -- May be null: next_after.

@@ -3,10 +3,10 @@
 -- Returns ok, or in_line if other jobs of its key are ahead of it or its dependencies have not finished. It then runs
 -- after them, and not before run_at, because the order within a key never changes. A job that holds a FIFO key keeps
 -- it, so the whole key waits. Within a lane, a job that becomes due is placed behind those that were already claimable.
--- The deadline stays. Sends the warning 01B06 if the job can no longer start before it.
+-- The deadline stays.
 -- run_at: when it may run; null or a past time means now.
 -- Raises PB001, PB002 (no such job in the queue), PB003 (running, failed or finished: see retry_job), PB009, 22004 or
--- 22023 (run_at outside the years 1 to 9999).
+-- 22023 (run_at outside the years 1 to 9999, or not before the deadline).
 create or replace function pgbaton.reschedule_job(queue text, job_id bigint, run_at timestamptz default null)
 returns text
 language plpgsql volatile security definer

@@ -3,12 +3,13 @@
 -- long as the job is kept; the audit log gets the reason, but no payload.
 -- A job in the state retry can be corrected too: it becomes due now, and keeps its attempts and deadline.
 -- payload: the new payload, which is checked as by enqueue_job.
--- keep_progress: whether a job that has reported progress resumes there, which can skip work of the new payload, or
--- starts over, which can repeat work. Null resumes, and sends the warning 01B07 if there is progress.
+-- keep_progress: true resumes at the progress that the job has reported, which skips that much of the new payload. By
+-- default it starts over.
 -- Raises PB001, PB002 (no such job in the queue), PB003 (other state), PB006 (the policy allows no further job of the
--- key, or a later job superseded it), PB011 (the payload is too large) or 22004.
+-- key, or a later job superseded it), PB011 (the payload is too large), 22004 or 22023 (the deadline of a retrying job
+-- has passed).
 create or replace function pgbaton.retry_with_payload(
-    queue text, job_id bigint, payload jsonb, reason text default null, keep_progress boolean default null
+    queue text, job_id bigint, payload jsonb, reason text default null, keep_progress boolean default false
 )
 returns bigint
 language plpgsql volatile security definer
@@ -50,7 +51,10 @@ begin
     if not found then
         update pgbaton.job as j set payload = retry_with_payload.payload where j.id = v_span.lo;
     end if;
-    perform pgbaton._decide_progress(v_span.lo, keep_progress);
+    if keep_progress is not true then
+        update pgbaton.job_report as r set progress = null, current_stage = null, events_count = null
+        where r.job_id = v_span.lo;
+    end if;
     perform pgbaton._audit('retry_with_payload', queue, job_id, v_span.singleton_key, reason);
     return job_id;
 end;

@@ -2,13 +2,14 @@
 -- transaction, so each subscription gets its jobs in commit order.
 -- topic: dot-separated words, such as order.paid; up to 255 bytes.
 -- singleton_key: the name of the queue by default, so that a FIFO queue keeps all its deliveries in order. A standard
--- queue takes that default, but refuses a key that you pass, unless its keys are labels.
+-- queue takes that default, but refuses a key that you pass, unless its keys are labels. A short, stately or exclusive
+-- queue needs a key.
 -- The other parameters are as in enqueue_job.
 --
--- Queues that the caller may not enqueue into are skipped. A queue whose policy allows no further job of the key gets
--- no job, and the id of its existing job is returned.
--- Raises PB003 (a queue would ignore the key or tenant), PB009, PB010, PB011, 2202E, 22004 or 22023; then no queue
--- gets a job.
+-- The caller must be allowed to enqueue into every subscribed queue. A queue whose policy allows no further job of the
+-- key gets no job, and the id of its existing job is returned.
+-- Raises PB003 (a queue would ignore the key or tenant), PB005, PB009, PB010, PB011, 2202E, 22004 or 22023; then no
+-- queue gets a job.
 create or replace function pgbaton.publish(
     topic text,
     payload jsonb,
@@ -33,6 +34,7 @@ as $$
 declare
     v_allowed constant integer[] := pgbaton._allowed_queues('enqueue');
     v_name text;
+    v_id integer;
     v_queue pgbaton.queue;
     v_request pgbaton.enqueue_request;
 begin
@@ -40,16 +42,30 @@ begin
     perform pgbaton._check_payload(payload);
     perform pgbaton._check_headers(headers), pgbaton._check_deadline(expires_at, expires_in);
     -- In the order of queue ids, so that two publishers cannot deadlock.
-    for v_name in
-        select q.name
+    for v_id, v_name in
+        select q.id, q.name
         from pgbaton.queue as q
         where q.id in (
             select s.queue_id from pgbaton.subscription as s
             where '.' || topic ~ pgbaton._topic_regex(s.topic_pattern)
-        ) and (v_allowed is null or q.id = any (v_allowed))
+        )
         order by q.id
     loop
+        if v_id <> all (v_allowed) then
+            -- The caller may not learn the queue's name.
+            raise exception using
+                errcode = 'PB009',
+                message = format('role %s may not enqueue into every queue that has this topic', pgbaton._actor()),
+                hint = 'Ask an unrestricted operator to look up the subscribers with pgbaton.list_subscriptions(), and '
+                    'to grant enqueue on each.';
+        end if;
         v_queue := pgbaton._lock_queue_shared(v_name);
+        if singleton_key is null and v_queue.policy in ('short', 'stately', 'exclusive') then
+            raise exception using
+                errcode = 'PB005',
+                message = format('the %s queue "%s" would merge all events without a key', v_queue.policy, v_name),
+                hint = 'Pass a singleton_key. That queue keeps one job for the events of each key.';
+        end if;
         v_request := null;
         v_request.payload := payload;
         v_request.priority := priority;

@@ -128,7 +128,7 @@ select pgbaton.grant_queue('tap_narrow', q, :'action') from unnest('{theirs,thei
 select is_empty(
     $$select name, statement from answer
       where name not in ('grant_queue', 'revoke_queue', 'pause_schedule', 'run_schedule', 'drop_schedule')
-      and name <> 'repair_sequences' and pg_temp.outcome('tap_narrow', statement) like 'PB009%'$$,
+      and name not in ('repair_sequences', 'subscribe') and pg_temp.outcome('tap_narrow', statement) like 'PB009%'$$,
     'granted on these queues, none of it is PB009, but for what needs all queues'
 );
 select is(pgbaton.revoke_queue('tap_narrow', 'theirs', :'action'), true, 'revoke_queue says that there was a grant');

@@ -78,7 +78,7 @@ class LeaseLost(PgbatonError, code="PB004"):
 
 
 class KeyRequired(PgbatonError, code="PB005"):
-    """A FIFO queue requires a singleton_key for every job."""
+    """A FIFO queue, or a subscriber that merges events, requires a singleton_key."""
 
 
 class DuplicateJob(PgbatonError, code="PB006"):

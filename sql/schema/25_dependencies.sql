@@ -13,8 +13,8 @@ create table pgbaton.job_edge (
     constraint job_edge_pkey primary key (child_id, ordinal)
 );
 comment on table pgbaton.job_edge is
-'Which job waits for which. A row changes only when the parent is replaced, and is deleted with the child. Whether an
-edge is settled is not stored: the parent''s state tells.';
+'Which job waits for which. A row changes only when the parent is replaced or requeued, and is deleted with the child.
+Whether an edge is settled is not stored: the parent''s state tells.';
 comment on column pgbaton.job_edge.child_id is 'The job that waits.';
 comment on column pgbaton.job_edge.parent_id is 'The job that it waits for.';
 comment on column pgbaton.job_edge.day is 'UTC day of the child.';

@@ -1,6 +1,6 @@
 -- Applies an action of act_on_jobs, other than reschedule and prioritize, to these jobs, and returns how many it
 -- changed. Takes the locks of all jobs first, in lock order. Omits jobs that were changed concurrently, superseded
--- jobs, those that the queue's policy refuses and, for erase, those that another job waits for.
+-- jobs, those that the queue's policy or a dependency refuses and, for erase, those that another job waits for.
 create or replace function pgbaton._act_on(action text, job_ids bigint[], reason text, extra_attempts integer)
 returns bigint
 language plpgsql volatile
@@ -8,6 +8,7 @@ as $$
 declare
     v_extra_attempts constant integer := coalesce(extra_attempts, 1);
     v_job_ids bigint[];
+    v_parent_ids bigint[];
     v_job_id bigint;
     v_span pgbaton.span;
     v_queue text;
@@ -42,14 +43,17 @@ begin
         v_done := cardinality(v_retried);
         v_job_ids := array(select unnest(v_job_ids) except select unnest(v_retried) order by 1);
     end if;
+    v_parent_ids := case when action = 'requeue' then pgbaton._awaited_jobs(v_job_ids) else '{}' end;
     foreach v_job_id in array v_job_ids loop
         v_span := pgbaton._live_span(v_job_id);
         continue when v_span.lo is null;
         v_queue := (select q.name from pgbaton.queue as q where q.id = v_span.queue_id);
-        if action in ('skip', 'delete') or v_span.policy is null then
+        if action in ('skip', 'delete')
+            or v_span.policy is null and (v_span.key_position is null or v_job_id <> all (v_parent_ids))
+        then
             perform pgbaton._call_action(action, v_queue, v_job_id, reason, v_extra_attempts);
         else
-            -- The policy may refuse this job, which must not stop the others. Only such jobs cost a subtransaction.
+            -- This job may be refused, which must not stop the others. Only such jobs cost a subtransaction.
             begin
                 perform pgbaton._call_action(action, v_queue, v_job_id, reason, v_extra_attempts);
             exception when sqlstate 'PB006' then

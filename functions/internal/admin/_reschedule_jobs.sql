@@ -1,5 +1,5 @@
--- The bulk form of reschedule_job: changes those of the jobs that are unclaimed, delayed or retrying, and returns how
--- many.
+-- The bulk form of reschedule_job: changes those of the jobs that are unclaimed, delayed or retrying and whose
+-- deadline is after run_at, and returns how many.
 create or replace function pgbaton._reschedule_jobs(job_ids bigint[], run_at timestamptz)
 returns bigint
 language plpgsql volatile
@@ -7,6 +7,13 @@ as $$
 declare
     v_spans pgbaton.span[];
 begin
+    job_ids := array(
+        select i.id from unnest(job_ids) as i (id)
+        where not exists (
+            select from pgbaton.job as j where j.id = i.id and j.expires_at <= _reschedule_jobs.run_at offset 0
+        )
+        order by i.id
+    );
     -- Splits spans into single jobs where each needs its own slot (a policy) or has its own dependencies.
     v_spans := array(
         select pgbaton._make_span(

@@ -1,6 +1,6 @@
 -- Stores detached, unclaimed spans to run at run_at, and returns whether any of them still waits for other jobs.
 -- Such a job must have a span of its own. That span stays at infinity, and job_wait keeps run_at for later.
--- Deadlines stay, so it warns of the jobs that can no longer start.
+-- Raises 22023 if run_at is not before the deadline of each job.
 create or replace function pgbaton._set_span_run_at(spans pgbaton.span[], run_at timestamptz)
 returns boolean
 language plpgsql volatile
@@ -10,12 +10,10 @@ declare
     v_children pgbaton.span[];
     v_others pgbaton.span[];
 begin
-    perform pgbaton._warn_of_late_jobs(
-        count(*), min(j.id), _set_span_run_at.run_at, (array_agg(j.expires_at order by j.id))[1]
-    )
+    perform pgbaton._refuse_late_jobs(count(*), min(j.expires_at))
     from unnest(spans) as s
     cross join lateral (
-        select k.id, k.expires_at from pgbaton.job as k
+        select k.expires_at from pgbaton.job as k
         where k.id between s.lo and s.hi and k.expires_at <= _set_span_run_at.run_at
         offset 0
     ) as j

@@ -15,8 +15,9 @@ begin
             where e.parent_id = i.id
             offset 0
         ) or i.id in (
-            -- The next claim moves these edges to the replacement.
-            select pgbaton._replacement_of(r.parent_id) from pgbaton.baton_release as r
+            -- The next claim moves these edges to the replacement or copy.
+            select unnest(array[pgbaton._replacement_of(r.parent_id), pgbaton._heir_of(r.parent_id)])
+            from pgbaton.baton_release as r
             where r.parent_id is not null and exists (
                 select from pgbaton.job_edge as e
                 inner join pgbaton.job_wait as w on w.child_id = e.child_id

@@ -9,7 +9,11 @@ declare
 begin
     if pgbaton._waits_for_parents(v_span.run_at) then
         return query
-        select case when v.verdict = 'replaced' then pgbaton._replacement_of(e.parent_id) else e.parent_id end, true
+        select case
+            when v.verdict not in ('replaced', 'requeued') then e.parent_id
+            when w.on_failed = 'wait' then pgbaton._heir_of(e.parent_id)
+            else pgbaton._replacement_of(e.parent_id)
+        end, true
         from pgbaton.job_wait as w
         cross join lateral (
             select n.parent_id, n.ordinal from pgbaton.job_edge as n

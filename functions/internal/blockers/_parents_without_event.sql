@@ -10,7 +10,10 @@ begin
         select p.id, exists (
             select from pgbaton.job_history as h
             where pgbaton._covers(h.lo, h.hi, p.id)
-                and (h.state = 'completed' or h.resolution in ('skipped', 'replaced'))
+                and case
+                    when h.resolution = 'requeued' then pgbaton._heir_of(p.id) <> p.id
+                    else h.state = 'completed' or h.resolution in ('skipped', 'replaced')
+                end
             offset 0
         ) as unblocks
         from unnest(parent_ids) as p (id)

@@ -1,4 +1,4 @@
--- Makes a group of edges wait for the replacement of one of its parents. Returns open, or busy if the group is locked.
+-- Makes a group of edges wait for the replacement or copy of a parent. Returns open, or busy if the group is locked.
 create or replace function pgbaton._move_edge(wait pgbaton.job_wait, from_id bigint, to_id bigint)
 returns text
 language plpgsql volatile

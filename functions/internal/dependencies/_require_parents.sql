@@ -37,9 +37,9 @@ begin
             inner join pgbaton.queue as q on q.id = h.queue_id  -- excludes dropped queues
             where pgbaton._covers(h.lo, h.hi, i.id)
                 and (v_allowed is null or h.queue_id = any (v_allowed))
-                and case when h.resolution is distinct from 'replaced' then true else exists (
+                and case when coalesce(h.resolution, '') not in ('replaced', 'requeued') then true else exists (
                     select from pgbaton.job as j
-                    where j.id = (select pgbaton._replacement_of(i.id))  -- which inherits the edge
+                    where j.id = (select pgbaton._heir_of(i.id))  -- which inherits the edge
                     for key share
                 ) end
             offset 0

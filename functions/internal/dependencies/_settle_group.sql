@@ -1,5 +1,5 @@
 -- Advances a group of edges to its last unsettled parent, and returns one of:
--- open, replaced, blocked or cancel: the _parent_status of that parent;
+-- open, replaced, requeued, blocked or cancel: the _parent_status of that parent;
 -- left: the group is settled, but the child has other groups;
 -- free: all groups are settled, and the caller releases the child;
 -- busy: another transaction has locked a row that is needed.

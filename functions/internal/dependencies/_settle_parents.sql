@@ -65,14 +65,18 @@ begin
             -- Before reading the status, so that a parent that finishes in between is not missed.
             v_again := not pgbaton._is_job_at_rest(v_parent.parent_id);
             v_outcome := pgbaton._parent_status(v_parent.parent_id, 'wait');
-            v_replacement_id := case when v_outcome = 'replaced' then pgbaton._replacement_of(v_parent.parent_id) end;
+            v_replacement_id := case v_outcome
+                when 'replaced' then pgbaton._replacement_of(v_parent.parent_id)
+                when 'requeued' then pgbaton._heir_of(v_parent.parent_id)
+            end;
             for v_wait in
                 select g.* from pgbaton._groups_of_parent(v_parent.parent_id, v_outcome, v_share, v_parent.only_id) as g
             loop
                 v_budget := v_budget - 1;
                 v_share := v_share - 1;
                 v_verdict := case
-                    when v_outcome = 'replaced' then pgbaton._move_edge(v_wait, v_parent.parent_id, v_replacement_id)
+                    when v_outcome = 'replaced' or v_outcome = 'requeued' and v_wait.on_failed = 'wait'
+                        then pgbaton._move_edge(v_wait, v_parent.parent_id, v_replacement_id)
                     when v_wait.parent_id = v_parent.parent_id then pgbaton._settle_group(v_wait.child_id, v_wait.no)
                     else pgbaton._block_group(v_wait)
                 end;

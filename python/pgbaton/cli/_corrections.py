@@ -6,7 +6,6 @@ from textwrap import indent
 
 from pgbaton._serde.json_text import pretty, write
 from pgbaton._util.text import printable, printable_json, suggested
-from pgbaton.cli._errors import warnings_shown
 from pgbaton.cli._io import client_of, print_done
 from pgbaton.cli._payload import read_json
 from pgbaton.cli._text import when
@@ -14,11 +13,11 @@ from pgbaton.models import PayloadChange
 
 
 def retry_corrected(
-    job: int, payload: str, reason: str | None, resume: bool | None, dsn: str, as_json: bool
+    job: int, payload: str, reason: str | None, resume: bool, dsn: str, as_json: bool
 ) -> None:
     """`payload` is JSON, @file, or - for stdin."""
     body = read_json(payload)
-    with warnings_shown(), client_of(dsn) as client:
+    with client_of(dsn) as client:
         client.retry_with_payload(client.get_job(job).queue, job, body, reason, resume)
     print_done(
         {"retried": 1},

@@ -13,7 +13,6 @@ import typer
 from rich.console import Console
 
 from pgbaton._assemble import SourceError
-from pgbaton._client import notices
 from pgbaton._connection.dsn import resolve
 from pgbaton._util.extras import MissingExtra
 from pgbaton._util.text import printable, sentence
@@ -24,11 +23,6 @@ from pgbaton.install import InstallError
 FAILED = 1
 USAGE = 2
 UNHEALTHY = 3
-
-MAX_WARNINGS = 10
-WARNING_HINTS = {
-    notices.OLD_PROGRESS: "Pass --restart to start over, or --resume to do without this warning."
-}
 
 EXPECTED = (InstallError, MissingExtra, OSError, ServerError, SourceError, ValueError)
 
@@ -57,19 +51,6 @@ def one_sentence_errors[**P](command: Callable[P, None]) -> Callable[P, None]:
             fail(str(error))
 
     return run
-
-
-@contextmanager
-def warnings_shown() -> Iterator[None]:
-    """Prints the server's warnings about jobs, unless the block fails and so may be rolled back."""
-    with notices.collected() as found:
-        yield
-    for warning in found[:MAX_WARNINGS]:
-        say(f"warning: {warning.message}", style="yellow")
-    if len(found) > MAX_WARNINGS:
-        say(f"and {len(found) - MAX_WARNINGS:,} more such warnings")
-    for hint in dict.fromkeys(WARNING_HINTS.get(one.sqlstate, one.hint) for one in found):
-        say(f"hint: {hint}")
 
 
 @contextmanager

@@ -218,7 +218,8 @@ def act(
     said = f"{what} {jobs_text(done)}"
     if passed_over:
         said += (
-            f"; {passed_over:,} passed over: changed concurrently, or refused by the queue's policy"
+            f"; {passed_over:,} passed over: changed concurrently, or refused because of the"
+            " queue's policy, a deadline or a dependency"
         )
     print_done({what: done, "passed_over": passed_over}, said, as_json)
     if done + passed_over == 0:

@@ -13,7 +13,6 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from pgbaton._client import notices
 from pgbaton._client.aio.client import AsyncClient
 from pgbaton._client.aio.prior_state import is_already, is_schedule_paused, tenant_state
 from pgbaton._client.other_actions import other_actions
@@ -39,11 +38,10 @@ async def act_on_job(request: Request) -> Response:
     """POST /ui/queues/{queue}/jobs/{id}/{action}"""
     wanted = job_id(request.path_params["id"])
     body = await read_object(request, "reason", "run_at", "priority")
-    with notices.collected() as warnings:
-        more = await apply_action(
-            state_of(request).client, request.path_params["action"], queue_of(request), wanted, body
-        )
-    return answer({"ok": True, "id": str(wanted)} | more | warning_of(warnings))
+    more = await apply_action(
+        state_of(request).client, request.path_params["action"], queue_of(request), wanted, body
+    )
+    return answer({"ok": True, "id": str(wanted)} | more)
 
 
 async def apply_action(
@@ -89,16 +87,10 @@ async def retry_with_payload(request: Request) -> Response:
         raise HTTPException(400, "the body has no payload")
     if not isinstance(keep_progress := body.get("keep_progress"), bool | None):
         raise HTTPException(400, "keep_progress is neither true nor false")
-    with notices.collected() as warnings:
-        retried = await state_of(request).client.retry_with_payload(
-            queue_of(request), wanted, body["payload"], reason_of(body), keep_progress
-        )
-    return answer({"ok": True, "id": str(retried)} | warning_of(warnings))
-
-
-def warning_of(warnings: list[notices.JobWarning]) -> dict[str, str]:
-    """The member `warning` of a response, if the server has sent any."""
-    return {"warning": "; ".join(one.message for one in warnings)} if warnings else {}
+    retried = await state_of(request).client.retry_with_payload(
+        queue_of(request), wanted, body["payload"], reason_of(body), bool(keep_progress)
+    )
+    return answer({"ok": True, "id": str(retried)})
 
 
 def reason_of(body: dict[str, Any]) -> str | None:
@@ -132,20 +124,19 @@ async def act_on_all(request: Request) -> Response:
     dry_run = body.get("dry_run") is True
     before = await started_at(state, text("before", body.get("before", "")))
     search = search_of(QueryParams(text("search", body.get("search", ""))))
-    with notices.collected() as warnings:
-        step = await state.client.act_on_jobs(
-            action,
-            stopping_at(before, action, search),
-            reason_of(body),
-            COUNTED if dry_run else STEP,
-            text("after", body.get("after", "")) or None,
-            dry_run,
-            **({} if dry_run else move_arguments(action, body)),
-        )
+    step = await state.client.act_on_jobs(
+        action,
+        stopping_at(before, action, search),
+        reason_of(body),
+        COUNTED if dry_run else STEP,
+        text("after", body.get("after", "")) or None,
+        dry_run,
+        **({} if dry_run else move_arguments(action, body)),
+    )
     is_empty = dry_run and step.done == 0 and step.next_after is None
     instead = await other_action(state.client, action, search) if is_empty else None
     more = {"before": before.isoformat(), "instead": instead}
-    return answer(plain(step) | more | warning_of(warnings))
+    return answer(plain(step) | more)
 
 
 async def other_action(client: AsyncClient, action: str, search: JobSearch) -> Any:

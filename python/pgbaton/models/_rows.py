@@ -410,8 +410,8 @@ class JobActions:
     done: int
     """how many jobs it changed or, with dry_run, would change."""
     passed_over: int
-    """jobs that were changed concurrently, or for which the queue's policy does not allow the
-    action.
+    """jobs that were changed concurrently, or for which the single-job call would refuse the action
+    because of the queue's policy, a deadline or a dependency.
     """
     next_after: str | None
     """pass it as after to continue; None when there are no more. The calls together cover the jobs

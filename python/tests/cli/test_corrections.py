@@ -78,19 +78,15 @@ def test_a_job_that_ran_twice_is_found_with_its_first_worker(run, client, warm):
     assert re.search("attempt 1: lost, .* ago, after .*, by frozen", run.out("job", "show", twice))
 
 
-@pytest.mark.parametrize(
-    ("flags", "kept", "warns"),
-    [([], 7, True), (["--resume"], 7, False), (["--restart"], None, False)],
-)
-def test_correcting_a_job_with_progress_takes_a_choice(run, client, flags, kept, warns):
+@pytest.mark.parametrize(("flags", "kept"), [([], None), (["--resume"], 7)])
+def test_a_corrected_job_starts_over_unless_it_is_resumed(run, client, flags, kept):
     job_id = client.enqueue_job("mail")
     [job] = client.claim_job_batch("w", ["mail"])
     client.report_progress(job.id, events_count=7, lease_token=job.lease_token)
     client.fail_job(job.id, "bad", job.lease_token, retryable=False)
     answer = run("job", "retry", job_id, "--new-payload", "2", *flags)
     assert (answer.exit_code, client.get_job(job_id).events_count) == (0, kept)
-    assert ("events_count 7" in answer.stderr and "--restart" in answer.stderr) == warns
 
 
 def test_a_choice_without_a_new_payload_is_refused(run, client):
-    assert "--new-payload" in run("job", "retry", fail_one(client), "--restart").stderr
+    assert "--new-payload" in run("job", "retry", fail_one(client), "--resume").stderr

@@ -29,10 +29,10 @@ def test_an_expired_job_is_shown_everywhere(run, client):
 
 def test_the_deadline_of_a_record_wins_over_the_option(run, client):
     given = ("enqueue", "mail", "--file", "-", "--format", "csv", "--jobs")
-    rows = "payload,expires_at,expires_in\n1,2020-01-01T00:00Z,\n2,,2 hours\n3,,\n"
+    rows = "payload,expires_at,expires_in\n1,2090-01-01T03:00Z,\n2,,2 hours\n3,,\n"
     ids = run.out(*given, "--at", FUTURE.isoformat(), "--expires-in", "1 hour", input=rows)
     found = client.job_deadlines(map(int, ids.split()))
-    assert [row.expires_at for row in found] == [PAST, FUTURE + 2 * HOUR, FUTURE + HOUR]
+    assert [row.expires_at for row in found] == [FUTURE + n * HOUR for n in (3, 2, 1)]
     refused = run(*given, input="payload,expires_at\n1,01/02/2030\n")
     assert refused.exit_code != 0
     assert "line 2" in refused.stderr
@@ -58,25 +58,14 @@ def test_waiting_for_an_expired_task_raises(client, dsn):
     assert len(client.job_deadlines([client.run_schedule("mail/send")])) == 1
 
 
-@pytest.mark.parametrize("by", ["id", "filter"])
-def test_rescheduling_past_the_deadline_says_so(run, client, by):
+def test_rescheduling_past_the_deadline_is_refused(run, client):
     job = client.enqueue_job("mail", expires_at=FUTURE)
-    which = [job] if by == "id" else ["--queue", "mail", "--yes"]
-    for at, is_late in ((FUTURE - HOUR, False), (FUTURE, True)):
-        answer = run("job", "reschedule", *which, "--at", at.isoformat())
-        assert (answer.exit_code, f"job {job} will expire" in answer.stderr) == (0, is_late)
-
-
-def test_the_client_warns_of_a_job_that_is_due_after_its_deadline(client, caplog):
-    late = {"run_at": FUTURE + HOUR, "expires_at": FUTURE}
-    client.enqueue_job("mail", run_at=FUTURE - HOUR, expires_at=FUTURE)
-    client.enqueue_job("mail", expires_at=PAST)
-    assert caplog.messages == []
-    job = client.enqueue_job("mail", **late)
-    client.enqueue_batch("mail", [1, 2], **late)
-    client.enqueue_jobs("mail", [late, {}, late, late])
-    starts = [message.partition(" will expire")[0] for message in caplog.messages]
-    assert starts == [f"job {job}", "2 jobs", "3 jobs"]
+    run.out("job", "reschedule", job, "--at", (FUTURE - HOUR).isoformat())
+    answer = run("job", "reschedule", job, "--at", FUTURE.isoformat())
+    assert (answer.exit_code, "deadline" in answer.stderr) == (1, True)
+    answer = run("job", "reschedule", "--queue", "mail", "--yes", "--at", FUTURE.isoformat())
+    assert "1 passed over" in answer.stdout + answer.stderr
+    assert client.get_job(job).run_at == FUTURE - HOUR
 
 
 def test_counts_and_schedules_give_the_last_error(run, client):

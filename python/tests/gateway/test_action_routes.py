@@ -24,6 +24,35 @@ def test_a_job_that_fails_again_during_a_bulk_retry_is_retried_once(gateway, cli
     assert gateway.post("/ui/act", step | {"dry_run": True})["done"] == 1
 
 
+@pytest.mark.parametrize(("choice", "kept"), [({}, None), ({"keep_progress": True}, 7)])
+def test_a_corrected_job_starts_over_by_default(gateway, client, queue, choice, kept):
+    client.enqueue_job(queue)
+    [job] = client.claim_job_batch("w", [queue])
+    client.report_progress(job.id, job.lease_token, events_count=7)
+    client.fail_job(job.id, "no", job.lease_token, retryable=False)
+    gateway.post(f"/ui/queues/{queue}/jobs/{job.id}/retry_with_payload", {"payload": 2} | choice)
+    assert client.get_job(job.id).events_count == kept
+
+
+def test_a_job_is_not_rescheduled_past_its_deadline(gateway, client, queue):
+    job_id = client.enqueue_job(queue, expires_in="1 day")
+    late = {"run_at": "2090-01-01T00:00:00Z"}
+    assert gateway.status("POST", f"/ui/queues/{queue}/jobs/{job_id}/reschedule", json=late) == 400
+    step = gateway.post("/ui/act", {"action": "reschedule", "search": f"queue={queue}"} | late)
+    assert (step["done"], step["passed_over"]) == (0, 1)
+
+
+def test_a_child_follows_a_requeued_dead_letter(gateway, client, queue):
+    client.enqueue_job(queue)
+    [parent] = client.claim_job_batch("w", [queue])
+    child = client.enqueue_job(queue, after=[parent.id])
+    client.fail_job(parent.id, "no", parent.lease_token, retryable=False)
+    gateway.post(f"/{queue}/api/queue/dlq/{parent.id}/requeue")
+    [copy] = client.claim_job_batch("w", [queue])
+    client.complete_job(copy.id, lease_token=copy.lease_token)
+    assert [job.id for job in client.claim_job_batch("w", [queue])] == [child]
+
+
 def test_a_dead_letter_is_deleted(gateway, client, orders):
     [failed] = client.list_dead_jobs(orders)
     gateway.json("DELETE", f"/{orders}/api/queue/dlq/{failed.id}")

@@ -111,18 +111,24 @@ class Job:
     dedup_id: str | None = None
     own_run_at: float | None = None  # while it waits for jobs
     replacement: Job | None = None
+    copy: Job | None = None  # of a requeued job
     successor: Job | None = None  # of a dead letter: the job that went ahead without it
 
     def latest(self) -> Job:
         return self.replacement.latest() if self.replacement else self
+
+    def awaited(self, on_failed: str) -> Job:
+        """The job that a child of this one waits for."""
+        last = self.latest()
+        return last.copy.awaited(on_failed) if last.copy and on_failed == "wait" else last
 
     def is_new(self) -> bool:
         return self.state in ("pending", "waiting") and not self.was_claimed
 
     def settles(self, on_failed: str) -> bool:
         """Whether a job that waits for this one needs to wait no more."""
-        if self.replacement:
-            return self.replacement.settles(on_failed)
+        if (heir := self.awaited(on_failed)) is not self:
+            return heir.settles(on_failed)
         return (
             self.state == "completed"
             or self.was_skipped
@@ -329,22 +335,30 @@ class Model:
                 job.run_at = place.run_at
 
     def leads_to(self, queue: str, key: str | None, parent: Job) -> bool:
-        """Whether a job at the end of another key than the parent's would be behind its child."""
+        """Whether a copy, or a replacement with another key, would be behind the parent's child."""
+        is_copy = parent.state == "failed"
         seen = {parent.id}
-        line = [j for j in self.of_key(queue, key) if j.state != "failed" and key != parent.key]
+        line = [j for j in self.of_key(queue, key) if j.state != "failed"]
+        if key == parent.key and not is_copy:
+            return False
         while line:
             job = line.pop()
             if job.id in seen or job.state in FINAL:
                 continue
             seen.add(job.id)
-            parents = [p.latest() for p in job.after]
-            if any(p is parent for p in parents):
+            parents = [p.awaited(job.on_failed) for p in job.after]
+            if any(p is parent for p in parents) and (job.on_failed == "wait" or not is_copy):
                 return True
             line += parents
             if job.state == "waiting":
                 others = self.of_key(job.queue, job.key)
                 line += [j for j in others if j.holds or (j.after and j.place < job.place)]
         return False
+
+    def is_requeue_refused(self, job: Job) -> bool:
+        if job.queue in FIFO:
+            return self.leads_to(job.queue, job.key, job)
+        return bool(self.queued(job.queue, job.key))
 
     def waiting_for_jobs(self) -> list[Job]:
         return [j for j in self.jobs.values() if j.after and j.state not in FINAL]
@@ -1242,7 +1256,7 @@ class Machine(RuleBasedStateMachine):
         elif self.model.is_locked(job.queue, job.key) and waits_for_producers(call, job):
             self.blocked(query, job.queue, job.id)
         elif (call == "retry" and self.model.is_retry_taken(job)) or (
-            call == "requeue" and self.model.queued(job.queue, job.key)
+            call == "requeue" and self.model.is_requeue_refused(job)
         ):
             self.refused("PB006", query, job.queue, job.id)
         else:
@@ -1273,6 +1287,7 @@ class Machine(RuleBasedStateMachine):
         elif call == "requeue":
             self.model.end(job, "resolved")
             self.model.enqueue(answer, job.queue, job.key, None)
+            job.copy = self.model.jobs[answer]
             if self.model.known(job.queue, job.dedup_id) is job:
                 self.model.jobs[answer].dedup_id = job.dedup_id
         else:

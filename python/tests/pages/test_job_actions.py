@@ -147,8 +147,8 @@ def test_each_row_has_an_action():
 )
 def test_a_row_says_what_happens(db, clock, sound, policy, row, choice):
     *cells, in_fifo, in_others = table()[row]
-    if cells[0] == "Your choice":
-        cells[0] = "Removed" if choice is False else "Kept"
+    if choice:
+        cells[0] = "Kept"
     scene = Scene(db, clock, policy, has_run=not row.startswith("Replacement"))
     if policy == "stately" and row.startswith("Replacement"):  # a key has only one queued job
         scene.add_later_job = lambda: setattr(scene, "later", None)

@@ -70,6 +70,8 @@ def settle(conn: psycopg.Connection[Any], tenant: Tenant, first_id: int) -> None
     )
     for queue, action in itertools.product([tenant.fifo, tenant.standard], ACTIONS):
         conn.execute("select pgbaton.grant_queue(%s, %s, %s)", [tenant.role, queue, action])
+    conn.execute("select pgbaton.subscribe(%s, '#')", [tenant.standard])
+    conn.execute("select pgbaton.subscribe(%s, %s)", [tenant.standard, tenant.letter + ".#"])
     conn.execute("select setval('pgbaton.job_id_seq', %s)", [first_id])
     conn.execute("discard sequences")
     conn.execute(sql.SQL("set session authorization {}").format(name))
@@ -118,8 +120,6 @@ def settle(conn: psycopg.Connection[Any], tenant: Tenant, first_id: int) -> None
     conn.execute("select pgbaton.worker_heartbeat(%s, 3)", [tenant.its("worker")])
     for worker in ("shared", tenant.its("worker")):
         conn.execute("select pgbaton.wait_for_jobs(%s, job_types => '{none}')", [worker])
-    conn.execute("select pgbaton.subscribe(%s, '#')", [tenant.standard])
-    conn.execute("select pgbaton.subscribe(%s, %s)", [tenant.standard, tenant.letter + ".#"])
     conn.execute(
         "select pgbaton.create_schedule(%s, %s, '0 0 1 1 *', payload => %s)",
         [tenant.its("schedule"), tenant.standard, Jsonb(tenant.secret)],

@@ -68,8 +68,8 @@ class OperatorCalls(Caller):
 
         done: how many jobs it changed or, with dry_run, would change.
 
-        passed_over: jobs that were changed concurrently, or for which the queue's policy does
-        not allow the action.
+        passed_over: jobs that were changed concurrently, or for which the single-job call would
+        refuse the action because of the queue's policy, a deadline or a dependency.
 
         next_after: pass it as after to continue; None when there are no more. The calls together
         cover the jobs that matched at the first one and still do, once each; jobs that are
@@ -705,13 +705,13 @@ class OperatorCalls(Caller):
     def requeue_dead_job(self, job_id: int) -> int:
         """Enqueues a copy of a failed job at the end of its queue and key, and returns the new id.
 
-        The copy takes over the dedup id, and has the same parent_outcomes. The failed job moves
-        to history as requeued, which unblocks its key. To keep the id, position and progress,
-        use retry_job.
+        The copy takes over the dedup id and the children whose on_failed is wait, and has the
+        same parent_outcomes. The failed job moves to history as requeued, which unblocks its
+        key. To keep the id, position and progress, use retry_job.
 
         Raises UnknownJob (no such job), InvalidState (not failed), DuplicateJob (the policy
-        allows no further job of the key, or a later job superseded it) or
-        psycopg.errors.NullValueNotAllowed.
+        allows no further job of the key, a later job superseded it, or the copy would queue
+        behind a job that waits for it) or psycopg.errors.NullValueNotAllowed.
 
         Args:
             job_id (int): the job's id.
@@ -730,11 +730,12 @@ class OperatorCalls(Caller):
         not finished. It then runs after them, and not before run_at, because the order within a
         key never changes. A job that holds a FIFO key keeps it, so the whole key waits. Within a
         lane, a job that becomes due is placed behind those that were already claimable. The
-        deadline stays. Sends the warning 01B06 if the job can no longer start before it.
+        deadline stays.
 
         Raises UnknownQueue, UnknownJob (no such job in the queue), InvalidState (running, failed
         or finished: see retry_job), NotPermitted, psycopg.errors.NullValueNotAllowed or
-        psycopg.errors.InvalidParameterValue (run_at outside the years 1 to 9999).
+        psycopg.errors.InvalidParameterValue (run_at outside the years 1 to 9999, or not before
+        the deadline).
 
         Args:
             queue (str): the queue's name.
@@ -858,7 +859,8 @@ class OperatorCalls(Caller):
 
         Raises UnknownQueue, UnknownJob (no such job in the queue), InvalidState (other state),
         DuplicateJob (the policy allows no further job of the key, or a later job superseded it),
-        PayloadTooLarge (the payload is too large) or psycopg.errors.NullValueNotAllowed.
+        PayloadTooLarge (the payload is too large), psycopg.errors.NullValueNotAllowed or
+        psycopg.errors.InvalidParameterValue (the deadline of a retrying job has passed).
 
         Args:
             queue (str): the queue's name.
@@ -866,9 +868,8 @@ class OperatorCalls(Caller):
             payload (Json): the new payload, which is checked as by enqueue_job. None is the JSON
                 null.
             reason (str): for the audit log.
-            keep_progress (bool): whether a job that has reported progress resumes there, which
-                can skip work of the new payload, or starts over, which can repeat work. None
-                resumes, and sends the warning 01B07 if there is progress.
+            keep_progress (bool): True resumes at the progress that the job has reported, which
+                skips that much of the new payload. By default it starts over. Default false.
 
         Returns:
             int: its id.

@@ -433,19 +433,21 @@ class ProducerCalls(Caller):
 
         The other parameters are as in enqueue_job.
 
-        Queues that the caller may not enqueue into are skipped. A queue whose policy allows no
-        further job of the key gets no job, and the id of its existing job is returned.
+        The caller must be allowed to enqueue into every subscribed queue. A queue whose policy
+        allows no further job of the key gets no job, and the id of its existing job is returned.
 
-        Raises InvalidState (a queue would ignore the key or tenant), NotPermitted, TooManyLanes,
-        PayloadTooLarge, psycopg.errors.ArraySubscriptError, psycopg.errors.NullValueNotAllowed
-        or psycopg.errors.InvalidParameterValue; then no queue gets a job.
+        Raises InvalidState (a queue would ignore the key or tenant), KeyRequired, NotPermitted,
+        TooManyLanes, PayloadTooLarge, psycopg.errors.ArraySubscriptError,
+        psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue; then no queue
+        gets a job.
 
         Args:
             topic (str): dot-separated words, such as order.paid; up to 255 bytes.
             payload (Json): any JSON value of up to 16 MB and 500 levels. None is the JSON null.
             singleton_key (Name): the name of the queue by default, so that a FIFO queue keeps
                 all its deliveries in order. A standard queue takes that default, but refuses a
-                key that you pass, unless its keys are labels.
+                key that you pass, unless its keys are labels. A short, stately or exclusive
+                queue needs a key.
             priority (int): higher runs first (150 and 30 are usual for urgent and background
                 work); it orders keys, never jobs of one key. Default 100.
             job_type (str): a label that workers can filter by. Default ''.
@@ -511,7 +513,10 @@ class ProducerCalls(Caller):
         Does nothing if the subscription exists. The queue gets one job for a message, however
         many of its patterns match.
 
-        Raises UnknownQueue, psycopg.errors.NullValueNotAllowed or
+        A queue-restricted role may only repeat a subscription, since a new one affects every
+        publisher of its topics.
+
+        Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed or
         psycopg.errors.InvalidParameterValue.
 
         Args:

@@ -96,7 +96,6 @@ async function ask(name, job) {
 async function act(name, job, given = {}) {
   const { path = name, said } = ACTS[name];
   const done = await post(`ui/queues/${encodeURIComponent(job.queue)}/jobs/${job.job_id}/${path}`, given);
-  if (done.warning) throw new Error(`Done, but ${done.warning}.`);
   return `Job ${job.job_id} ${said(done, given)}.`;
 }
 
@@ -223,16 +222,13 @@ function insteadText(other) {
 
 async function carryOut(step, count, past) {
   let [done, passedOver] = [0, 0];
-  const warnings = [];
-  const result = () => `${past} ${many(done, "job")}${passedOver ? `; ${number(passedOver)} left unchanged: modified concurrently, or refused by the queue's policy` : ""}.`
-    + warnings.slice(0, 3).map((warning) => ` But ${warning}.`).join("") + (warnings.length > 3 ? " So will further jobs." : "");
+  const result = () => `${past} ${many(done, "job")}${passedOver ? `; ${number(passedOver)} left unchanged: modified concurrently, or refused because of the queue's policy, a deadline or a dependency` : ""}.`;
   await doing(async () => {
     try {
       const isAll = await working(past, count, async () => {
         const found = await nextStep(step, step);
         done += found.done;
         passedOver += found.passed_over;
-        if (found.warning) warnings.push(found.warning);
         return { done, more: step.after !== "" };
       });
       return isAll ? result() : `Stopped. ${result()} The others are unchanged.`;
@@ -240,7 +236,7 @@ async function carryOut(step, count, past) {
       const last = error.isLost ? " The step in progress may have been done, too." : "";
       throw new Error(`${error.message.replace(/\.$/, "")}. ${result()}${last} The others are unchanged.`);
     }
-  }, (text, isBad) => say(text, isBad || warnings.length > 0)); // where the progress bar was, which follows the user
+  }, say); // where the progress bar was, which follows the user
 }
 
 async function nextStep(body, step) {

@@ -16,7 +16,7 @@ export function editButton(job, word = "Edit payload") {
 async function edit(job) {
   const report = reporter();
   const whole = (await askJson(`ui/jobs/${job.id}`)).job;
-  let given = { payload: whole.payload, keep_progress: "", reason: "" };
+  let given = { payload: whole.payload, keep_progress: "false", reason: "" };
   let text = `Job ${job.id} of queue ${job.queue} runs again with this payload. It keeps its position within its key, its parents`
     + " and its children. The old payload stays visible on the job's page.";
   // After a refusal the dialog opens again, so that the edit is not lost.
@@ -25,22 +25,18 @@ async function edit(job) {
     given = await confirmed("Retry with a new payload?", "Save and retry", text, fields);
     if (given === null) return;
     try {
-      const { warning } = await send(job, given);
-      return doing(() => {
-        if (warning) throw new Error(`Saved, but ${warning}.`);
-        return `Job ${job.id} will run again, with the new payload.`;
-      }, report);
+      await send(job, given);
+      return doing(() => `Job ${job.id} will run again, with the new payload.`, report);
     } catch (error) {
       text = refusal(`${error.isLost ? "Not confirmed" : "Not saved"}: ${error.message}`);
     }
   }
 }
 
-// A job with progress needs a choice, and neither answer is safe as a default.
 function progressField({ progress, current_stage: stage, events_count: events }) {
   const place = [progress !== null && `${progress}%`, events !== null && `${events} events`, stage !== null && `stage "${stage.slice(0, 100)}"`].filter(Boolean);
-  const choices = { "": "Choose…", false: "Start over, which may repeat work", true: "Resume there, which may skip work" };
-  return place.length === 0 ? [] : [{ name: "keep_progress", label: `With the old payload, it reached ${place.join(", ")}`, choices, required: true }];
+  const choices = { false: "Start over", true: "Resume there, which may skip work" };
+  return place.length === 0 ? [] : [{ name: "keep_progress", label: `With the old payload, it reached ${place.join(", ")}`, choices }];
 }
 
 function send(job, { payload, reason, keep_progress: keepProgress }) {
@@ -50,8 +46,7 @@ function send(job, { payload, reason, keep_progress: keepProgress }) {
     throw new Error(`the payload is not JSON. ${error.message}`);
   }
   // Indentation would count towards the size limit. A JSON string cannot contain a line break.
-  const choice = keepProgress ? `"keep_progress":${keepProgress},` : "";
-  const body = `{${choice}"reason":${JSON.stringify(reason)},"payload":${payload.replace(/\n\s*/g, "")}}`;
+  const body = `{"keep_progress":${keepProgress === "true"},"reason":${JSON.stringify(reason)},"payload":${payload.replace(/\n\s*/g, "")}}`;
   return postText(`ui/queues/${encodeURIComponent(job.queue)}/jobs/${job.id}/retry_with_payload`, body);
 }
 

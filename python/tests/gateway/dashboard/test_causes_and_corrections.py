@@ -58,28 +58,28 @@ def test_a_refused_edit_is_kept(page, client, dead):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("choice", "kept"), [("false", None), ("true", MARKUP)])
-def test_a_job_with_progress_asks_where_to_begin(page, client, queue, choice, kept):
+@pytest.mark.parametrize(("choice", "kept"), [(None, None), ("true", MARKUP)])
+def test_a_job_with_progress_starts_over_unless_it_is_resumed(page, client, queue, choice, kept):
     job_id = client.enqueue_job(queue)
     [job] = client.claim_job_batch("w", [queue])
     client.report_progress(job.id, current_stage=MARKUP, lease_token=job.lease_token)
     client.fail_job(job.id, "bad", job.lease_token, retryable=False)
     show_job(page, job_id).get_by_role("button", name="Edit payload").click()
-    page.get_by_role("button", name="Save and retry").click()
-    page.get_by_label("With the old payload, it reached").select_option(choice)
-    assert client.payload_changes(job_id) == []
+    if choice:
+        page.get_by_label("With the old payload, it reached").select_option(choice)
     page.get_by_role("button", name="Save and retry").click()
     expect(page.locator("#said")).to_contain_text("with the new payload")
     assert client.get_job(job_id).current_stage == kept
     assert page.locator("img").count() == 0
 
 
-def test_rescheduling_past_the_deadline_says_so(page, client, queue):
+def test_rescheduling_past_the_deadline_is_refused(page, client, queue):
     job_id = client.enqueue_job(queue, expires_in="1 day")
     show_job(page, job_id).get_by_role("button", name="Reschedule").click()
     page.get_by_label("Earliest start").fill("2090-01-01T08:00")
     page.locator("#ask-yes").click()
-    expect(page.locator("#said.bad")).to_contain_text(f"job {job_id} will expire without starting")
+    expect(page.locator("#said.bad")).to_contain_text("before its deadline")
+    assert client.get_job(job_id).run_at is None
 
 
 @pytest.mark.slow

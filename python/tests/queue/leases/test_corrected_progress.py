@@ -1,4 +1,4 @@
-"""A corrected job resumes or starts over, and the caller is warned unless it chose which."""
+"""A corrected job starts over, unless the caller keeps its progress."""
 
 import pytest
 
@@ -8,24 +8,19 @@ NONE, REPORTED = (None, None, None), (40, "rows", 7)
 
 
 @pytest.mark.parametrize(
-    ("reported", "keep_progress", "resumes_at", "warnings"),
-    [
-        (REPORTED, None, REPORTED, 1),
-        (REPORTED, True, REPORTED, 0),
-        (REPORTED, False, NONE, 0),
-        (NONE, None, NONE, 0),
-    ],
+    ("choice", "resumes_at"),
+    [({}, NONE), ({"keep_progress": None}, NONE), ({"keep_progress": True}, REPORTED)],
 )
-def test_keep_progress(db, caplog, reported, keep_progress, resumes_at, warnings):
+@pytest.mark.parametrize("max_attempts", [1, 2], ids=["failed", "retrying"])
+def test_keep_progress(db, max_attempts, choice, resumes_at):
     client = Client(connection=db.conn)
-    client.create_queue("q", max_attempts=1)
+    client.create_queue("q", max_attempts=max_attempts)
     db.enqueue("q")
     [(job, token)] = db.claim("q").items()
-    client.report_progress(job, token, *reported)
+    client.report_progress(job, token, *REPORTED)
     db.rows("select pgbaton.fail_job(%s, 'bad row', %s)", job, token)
 
-    client.retry_with_payload("q", job, "corrected", keep_progress=keep_progress)
+    client.retry_with_payload("q", job, "corrected", **choice)
 
-    assert ["may skip work" in text for text in caplog.messages] == [True] * warnings
     again = db.claim("q")[job]
     assert db.rows("select * from pgbaton.last_progress(%s, %s)", job, again) == [resumes_at]

@@ -355,11 +355,6 @@ ENDS: dict[str, list[LiteralString]] = {
         "select pgbaton.fail_job(%(job)s, 'no', %(token)s, false)",
         "select pgbaton.purge_dead_jobs('q')",
     ],
-    "is requeued": [
-        "select pgbaton.fail_job(%(job)s, 'no', %(token)s, false)",
-        "select pgbaton.requeue_dead_job(%(job)s)",
-        "select pgbaton.pause_queue('q')",
-    ],
     "is skipped": [
         "select pgbaton.fail_job(%(job)s, 'no', %(token)s, false)",
         "select pgbaton.skip_job('q', %(job)s)",
@@ -391,6 +386,64 @@ def test_every_parent_outcome_with_every_on_failed(flow: Session, sound: Sound, 
     run_one(flow, children["wait"], "other")
     if end != "goes with its queue":
         sound()
+
+
+def test_a_child_that_is_added_during_a_requeue_follows_the_copy(
+    flow: Session, open_session: Open, sound: Sound
+) -> None:
+    parent = flow.enqueue("q")
+    fail_one(flow, parent)
+    producer = open_session()
+    producer.begin()
+    child = after(producer, parent)
+    copy = flow.one("select pgbaton.requeue_dead_job(%s)", parent)
+    run_one(flow, copy)
+    producer.commit()
+    assert run_all(flow) == [child]
+    sound()
+
+
+@pytest.mark.parametrize("first", ["claim", "requeue"])
+def test_a_child_follows_a_requeue_that_overlaps_the_event_of_the_failure(
+    flow: Session, open_session: Open, sound: Sound, first: str
+) -> None:
+    parent = flow.enqueue("q")
+    child = after(flow, parent, queue="other")
+    fail_one(flow, parent)
+    worker = open_session()
+    worker.never_waits()
+    requeue: LiteralString = "select pgbaton.requeue_dead_job(%s)"
+    if first == "claim":
+        worker.begin()
+        assert worker.claim("other") == {}
+        waiting = flow.start(requeue, parent).until_blocked(worker)
+        worker.commit()
+        copy = waiting.one()
+    else:
+        flow.begin()
+        copy = flow.one(requeue, parent)
+        assert worker.claim("other") == {}
+        flow.commit()
+    assert run_all(flow, "other") == []
+    run_one(flow, copy)
+    assert run_all(flow, "other") == [child]
+    sound()
+
+
+@pytest.mark.parametrize(("end", "refusal"), [("commit", "PB006"), ("rollback", None)])
+def test_a_requeue_waits_for_an_open_child_of_its_key(
+    flow: Session, open_session: Open, sound: Sound, end: str, refusal: str | None
+) -> None:
+    flow.rows("select pgbaton.create_fifo_queue('line')")
+    parent = flow.one("select pgbaton.enqueue_job('line', singleton_key => 'k')")
+    fail_one(flow, parent, "line")
+    producer = open_session()
+    producer.begin()
+    after(producer, parent, queue="line", key="k")
+    requeue = flow.start("select pgbaton.requeue_dead_job(%s)", parent).until_blocked(producer)
+    producer.end(end)
+    assert requeue.refusal() == refusal
+    sound()
 
 
 def test_cancellation_follows_a_whole_chain(flow: Session, sound: Sound) -> None:
