@@ -9,6 +9,8 @@
 -- job_types: not null for a caller that also runs the jobs; the elements do not matter, and there may be none. It then
 -- enqueues only the job that it declares, at the times of the current definition. With null, it enqueues the job of
 -- that definition.
+-- is_default_zone: time_zone is the application's default, and was not chosen for this schedule. It then does not move
+-- a schedule that was stored in UTC without this flag: that keeps its times, with the notice 01B09.
 -- Raises PB001, PB003, PB005, PB009, PB010, PB011, 22004 or 22023.
 create or replace function pgbaton.declare_schedule(
     name text,
@@ -28,7 +30,8 @@ create or replace function pgbaton.declare_schedule(
     keys_if_undelivered jsonb default null,
     headers jsonb default null,
     job_types text[] default null,
-    expires_in interval default null
+    expires_in interval default null,
+    is_default_zone boolean default false
 )
 returns interval
 language plpgsql volatile security definer
@@ -48,10 +51,11 @@ declare
     );
     v_definition constant bigint := hashtextextended(
         row(queue, cron, time_zone, payload, priority, singleton_key, job_type, tags, missed_runs, v_options)::text
-        || coalesce(expires_in::text, ''), 0
+        || coalesce(expires_in::text, '') || case when is_default_zone then 'default zone' else '' end, 0
     );
     v_schedule pgbaton.schedule;
     v_new pgbaton.schedule;
+    v_stays_in_utc boolean;
 begin
     select s.* into v_schedule from pgbaton.schedule as s
     where s.name = declare_schedule.name and (v_allowed is null or s.queue_id = any (v_allowed));
@@ -66,6 +70,16 @@ begin
             return interval '1 second';
         end if;
     end if;
+    v_stays_in_utc := (
+        is_default_zone and time_zone <> 'UTC' and v_schedule.time_zone = 'UTC' and not v_schedule.has_default_zone
+        and pgbaton._cron_interval(cron) is null
+    ) is true;
+    if v_stays_in_utc then
+        raise notice using
+            errcode = '01B09',
+            message = format('schedule "%s" was stored in UTC, so it does not follow %s', name, time_zone),
+            hint = 'Give it a time_zone: UTC to keep its times, or another to move them.';
+    end if;
     if v_definition = v_schedule.definitions[1] then
         update pgbaton.schedule as s set declared_at = v_now
         where s.name = v_schedule.name and abs(extract(epoch from v_now - s.declared_at)) > 30;
@@ -74,12 +88,14 @@ begin
     then
         -- New times continue where the old ones stopped, so none is lost or repeated.
         v_new := pgbaton._new_schedule(
-            name, v_queue, cron, time_zone, payload, priority, singleton_key, job_type, tags, missed_runs, v_options,
+            name, v_queue, cron, case when v_stays_in_utc then 'UTC' else time_zone end, payload, priority,
+            singleton_key, job_type, tags, missed_runs, v_options,
             greatest(least(v_now, v_schedule.next_run_at - interval '1 microsecond'), v_schedule.last_run_at),
             expires_in
         );
         v_new.definitions := (v_definition || array_remove(v_schedule.definitions, v_definition))[:20];
         v_new.declared_at := v_now;
+        v_new.has_default_zone := is_default_zone is true and not v_stays_in_utc;
         v_schedule := pgbaton._store_schedule(v_new, 'enqueue');
     end if;
     if job_types is not null then

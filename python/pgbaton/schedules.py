@@ -40,7 +40,8 @@ class Schedule:
     Args:
         when (str | timedelta): a cron expression, a shorthand such as `@daily`, or an interval of
             at least a second.
-        time_zone (str | ZoneInfo): of the cron expression; default UTC.
+        time_zone (str | ZoneInfo): of the cron expression; default UTC, or TIME_ZONE for a
+            Django task.
         arguments (Mapping[str, Any]): of the task, by name; default none.
         missed_runs (str): for times at which no worker ran: coalesce (one job), skip (none) or
             all (one each); default coalesce.
@@ -49,7 +50,7 @@ class Schedule:
 
     when: str | timedelta
     _: KW_ONLY
-    time_zone: str | ZoneInfo = "UTC"
+    time_zone: str | ZoneInfo | None = None
     arguments: Mapping[str, Any] = field(default_factory=dict)
     missed_runs: str = "coalesce"
     name: str | None = None
@@ -64,7 +65,7 @@ class Schedule:
                 raise ValueError("time_zone was read from a file: pass the name of a zone")
             object.__setattr__(self, "time_zone", self.time_zone.key)
         else:
-            required_text(self.time_zone)
+            text(self.time_zone)
         required_text(self.missed_runs)
         text(self.name)
         if not isinstance(self.arguments, Mapping):
@@ -107,16 +108,19 @@ class Declaration:
     queue: str
     schedule: Schedule
     job: Mapping[str, Any]
+    default_zone: str | None = None
 
     def arguments(self) -> dict[str, Any]:
         """Those of declare_schedule."""
         when = self.schedule.when
         cron = when if isinstance(when, str) else f"@every {interval(when)}".replace(".000000", "")
+        is_default_zone = self.schedule.time_zone is None and self.default_zone is not None
         return {
             "name": self.name,
             "queue": self.queue,
             "cron": cron,
-            "time_zone": self.schedule.time_zone,
+            "time_zone": self.default_zone if is_default_zone else self.schedule.time_zone,
+            "is_default_zone": is_default_zone,
             "missed_runs": self.schedule.missed_runs,
             "job_types": (),  # enqueue only this worker's own job
             **self.job,
@@ -134,9 +138,13 @@ class Declaration:
 
 
 def add_timer(
-    timers: list[Callable[..., Any]], queue: str, schedule: Schedule, job: Mapping[str, Any]
+    timers: list[Callable[..., Any]],
+    queue: str,
+    schedule: Schedule,
+    job: Mapping[str, Any],
+    default_zone: str | None = None,
 ) -> None:
-    """Makes a worker declare the schedule, for jobs like `job`."""
+    """Makes a worker declare the schedule, for jobs like `job`. `default_zone` replaces UTC."""
     name = schedule.name or f"{queue}/{job['job_type']}"
     job = {option: value for option, value in job.items() if value is not None}
     if job.get("on_duplicate") == "skip":  # what a schedule does when a queue's policy refuses
@@ -148,4 +156,4 @@ def add_timer(
         )
     if any(isinstance(timer, Declaration) and timer.name == name for timer in timers):
         raise ValueError(f"two schedules are named {name!r}: pass Schedule(..., name=...)")
-    timers.append(Declaration(name, queue, schedule, job))
+    timers.append(Declaration(name, queue, schedule, job, default_zone))

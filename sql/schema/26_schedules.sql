@@ -21,6 +21,7 @@ create table pgbaton.schedule (
     definitions bigint[],
     declared_at timestamptz,
     expires_in interval,
+    has_default_zone boolean not null default false,
     constraint schedule_missed_runs_check check (missed_runs in ('coalesce', 'skip', 'all'))
 );
 comment on table pgbaton.schedule is
@@ -47,6 +48,7 @@ comment on column pgbaton.schedule.definitions is 'Hashes of the declared defini
 comment on column pgbaton.schedule.declared_at is
 'When declare_schedule last confirmed the current definition; null for a schedule of create_schedule.';
 comment on column pgbaton.schedule.expires_in is 'Each job expires this long after its scheduled time; null for never.';
+comment on column pgbaton.schedule.has_default_zone is 'Whether time_zone follows the default of its application.';
 
 -- The schedules of a queue, and those that share a key.
 create index schedule_key_idx on pgbaton.schedule (queue_id, coalesce(singleton_key, ''));

@@ -49,6 +49,7 @@ begin
         v_new.tags, v_new.missed_runs, v_new.is_paused, v_new.created_at;
     v_new.options := options;
     v_new.expires_in := expires_in;
+    v_new.has_default_zone := false;
     perform pgbaton._check_headers((pgbaton._scheduled_options(v_new)).headers);
     return v_new;
 end;

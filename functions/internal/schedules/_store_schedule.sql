@@ -44,7 +44,7 @@ begin
             else wanted.next_run_at
         end,
         options = wanted.options, definitions = wanted.definitions, declared_at = wanted.declared_at,
-        expires_in = wanted.expires_in, last_error = null
+        expires_in = wanted.expires_in, has_default_zone = wanted.has_default_zone, last_error = null
     where s.name = wanted.name
     returning s.* into v_stored;
     perform pgbaton._audit_change(v_call, v_queue, wanted.name, format('schedule "%s": ', wanted.name) || c.change)

@@ -11,11 +11,16 @@ import psycopg
 
 from pgbaton._util.safe_log import SafeLog
 
-CALLS = frozenset({"pause_tenant", "set_tenant_limits"})
+CALLS = frozenset({"declare_schedule", "pause_tenant", "set_tenant_limits"})
 """The calls that can send one."""
 NO_TENANT = "01B03"
 """A tenant's pause or limit misses jobs, because they have no tenant."""
-_log = SafeLog(logging.getLogger("pgbaton.tenants"))
+STAYS_IN_UTC = "01B09"
+"""A stored schedule does not follow its application's time zone."""
+_LOGGERS: dict[str | None, SafeLog] = {
+    NO_TENANT: SafeLog(logging.getLogger("pgbaton.tenants")),
+    STAYS_IN_UTC: SafeLog(logging.getLogger("pgbaton.schedules")),
+}
 
 
 @contextmanager
@@ -23,9 +28,9 @@ def logged(connection: object, seen: set[str | None]) -> Iterator[None]:
     """Logs the notices of psycopg or asyncpg, unless they are in `seen`."""
 
     def note(sqlstate: str | None, message: str | None, hint: str | None) -> None:
-        if sqlstate == NO_TENANT and message not in seen:
+        if sqlstate in _LOGGERS and message not in seen:
             seen.add(message)
-            _log.warning("%s. %s", message, hint)
+            _LOGGERS[sqlstate].warning("%s. %s", message, hint)
 
     def on_notice(notice: psycopg.errors.Diagnostic) -> None:
         note(notice.sqlstate, notice.message_primary, notice.message_hint)

@@ -106,6 +106,7 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "headers": "jsonb",
         "job_types": "text[]",
         "expires_in": "interval",
+        "is_default_zone": "boolean",
     },
     "enqueue_batch": {
         "queue": "text",

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from django.tasks import Task
 from django.utils import timezone
+from django.utils.module_loading import import_string
 
 from pgbaton._runtime.outcomes import Rules
 from pgbaton._serde.arguments import (
@@ -58,6 +59,8 @@ JOB_OPTIONS = tuple(
 """Django has its own `priority` and `run_after`."""
 DECLARED: dict[str, TaskFields[..., Any]] = {}
 """Tasks with a schedule or handler options, which a worker must know at its start."""
+LIMITED: set[str] = set()
+"""The paths of the tasks that have had max_attempts, from their decorator or from `using`."""
 
 
 class UsingOptions(SharedOptions, total=False):
@@ -154,6 +157,17 @@ class TaskFields[**P, R](TaskOf[P, R]):
             check_process(self.process, options.get("memory_limit"), options.get("rules"))
         if schedules_of(self.schedule) or options:
             DECLARED.setdefault(self.module_path, self)  # not the copies that `using` makes
+        if self.max_attempts is not None:
+            LIMITED.add(self.module_path)
+
+
+def declared_attempts(path: str) -> int | None:
+    """The max_attempts in the decorator of the task at this path, if there is one."""
+    try:
+        task = import_string(path)
+    except ImportError:
+        return None
+    return task.max_attempts if isinstance(task, TaskFields) else None
 
 
 def handler_options(task: TaskFields[..., Any]) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from django.conf import settings
 from django.tasks.base import TaskError
 from django.utils import timezone
 
-from pgbaton._runtime.outcomes import CAUSED_BY
+from pgbaton._runtime.outcomes import CAUSED_BY, UNSTORED
 from pgbaton.models import JobAttempt, JobInfo, JobState
 
 
@@ -61,7 +61,7 @@ def stored_error(message: str, stack: str | None = None) -> TaskError:
 
 def _class_path(message: str, stack: str | None) -> str:
     """Messages are like `ValueError: no funds (shop.py:12 in charge)`; Fail's has no class."""
-    own = message.partition(CAUSED_BY)[0]
+    own = message.removeprefix(f"{UNSTORED}: ").partition(CAUSED_BY)[0]
     texts = f"{re.escape(message)}|{re.escape(own)}"
     found = re.search(rf"^[\w.<>]+(?=: (?:{texts})\n?\Z)", stack or "", re.M)
     first_line = re.escape(own.partition("\n")[0])  # a group's members have a margin

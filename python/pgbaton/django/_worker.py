@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from functools import cache
 from typing import Any, cast
 
+from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS, close_old_connections, connections
 from django.tasks import task_backends
@@ -27,7 +28,14 @@ from pgbaton.django._connections import (
     pool_sizes,
     problem_of,
 )
-from pgbaton.django._options import DECLARED, TaskFields, handler_options, job_of
+from pgbaton.django._options import (
+    DECLARED,
+    LIMITED,
+    TaskFields,
+    declared_attempts,
+    handler_options,
+    job_of,
+)
 from pgbaton.django._queues import queues_of
 from pgbaton.django.tasks import PgbatonBackend, is_unknown
 from pgbaton.schedules import add_timer, schedules_of
@@ -86,11 +94,14 @@ def make_worker(
     prepare = _preparation(ours)
     autodiscover_modules("tasks")
     declared = dict(DECLARED)
+    limits = {path: most for path in list(LIMITED) if (most := declared_attempts(path))}
 
     # Async tasks run in a thread too, where sync_to_async uses the same connection.
     def run(job: RunningJob) -> object:
         if job.job_type not in declared:
             _refuse_if_declared_late(job.job_type)
+        if job.job_type not in limits and (most := declared_attempts(job.job_type)):
+            WorkerInternals(worker).limit_attempts_of(job, most)
         try:
             return ours._attempt(job)
         finally:
@@ -116,6 +127,8 @@ def make_worker(
     WorkerInternals(worker).hooks.after_expiry.append(send_expired)
     for queue in wanted:
         worker.handler(queue, **for_all)(run)
+        for path, most in limits.items():
+            WorkerInternals(worker).limit_attempts(queue, path, most)
         for path, task in declared.items():
             if own := handler_options(task):
                 own["rules"] = {**(for_all.get("rules") or {}), **own.get("rules", {})}
@@ -164,7 +177,9 @@ def _add_schedules(worker: Worker, task: TaskFields[..., Any]) -> None:
         with argument(f"the schedule of {task.module_path}"):
             arguments = cast(dict[str, Any], normalize_json(schedule.arguments))
             signature_of(task.func).bind(*[None] * task.takes_context, **arguments)
-        add_timer(timers, task.queue_name, schedule, job_of(task, [], arguments))
+        add_timer(
+            timers, task.queue_name, schedule, job_of(task, [], arguments), settings.TIME_ZONE
+        )
 
 
 def _fit_to_pool(options: dict[str, Any], queues: list[str]) -> None:

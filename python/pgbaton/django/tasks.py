@@ -30,6 +30,7 @@ from django.utils.module_loading import import_string
 
 from pgbaton._client.switches import missing_switch
 from pgbaton._runtime.handlers.application import post
+from pgbaton._runtime.handlers.coding import refuse_result
 from pgbaton._runtime.handlers.django_transactions import no_transaction_left
 from pgbaton._runtime.handlers.hooks import Failure
 from pgbaton._runtime.handlers.offloading import track_offloading, wait_for_offloaded
@@ -240,8 +241,8 @@ def task(
         task_dedup_id (Name | Callable): like dedup_id, which all tasks of a queue share, but scoped
             to this task; default none.
         timeout (timedelta): how long an attempt may run; default the worker's.
-        schedule (str | timedelta | Schedule | list[Schedule]): when workers enqueue it; default
-            never.
+        schedule (str | timedelta | Schedule | list[Schedule]): when workers enqueue it, by
+            default in TIME_ZONE; default never.
         tenant (Name | Callable): whose job it is, given like singleton_key; default none.
         expires_in (timedelta): no attempt starts later than this after the job is due; default
             none.
@@ -428,8 +429,11 @@ class PgbatonBackend(BaseTaskBackend):
         with no_transaction_left():  # before success is announced
             task_started.send_robust(sender=type(self), task_result=result)
             returned = _call_of(result.task, job)(*context, *result.args, **result.kwargs)
-        returned = normalize_json(returned)
-        result_value(returned)  # what cannot be stored fails before success is announced
+        try:  # what cannot be stored fails before success is announced
+            returned = normalize_json(returned)
+            result_value(returned)
+        except Exception as error:
+            refuse_result(error)
         if not (isinstance(job, RunningJob) and (job._run.is_lost or job._run.has_seen_cancel)):
             object.__setattr__(result, "_return_value", returned)
             self._finish(result, TaskResultStatus.SUCCESSFUL)

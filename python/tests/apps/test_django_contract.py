@@ -5,12 +5,14 @@ import pickle
 import sys
 from dataclasses import fields
 from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
 
 import psycopg
 import pytest
 from internals import age_schedules, age_stopped_workers
 
-from pgbaton import Client, Fail, Retry, UnknownQueue
+from pgbaton import Client, DuplicateJob, Fail, Retry, UnknownQueue
+from pgbaton._runtime.outcomes import UNSTORED
 from pgbaton.testing import clean
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shop")]
@@ -33,8 +35,13 @@ def described(result):
         "task": (task.func, task.priority, task.queue_name, task.run_after),
         "backend": result.backend == task.backend,
         "worker_ids": [bool(worker) for worker in result.worker_ids],
-        "errors": [(e.exception_class, e.traceback.splitlines()[-1]) for e in result.errors],
+        "errors": [(e.exception_class, last_line(e.traceback)) for e in result.errors],
     }
+
+
+def last_line(traceback):
+    """Only a backend that retries needs to say that the work was done."""
+    return traceback.rstrip().removesuffix(UNSTORED).splitlines()[-1]
 
 
 @pytest.fixture
@@ -123,7 +130,19 @@ def test_errors_have_djangos_classes_too(shop):
         assert error.hint
 
 
-def test_dedup_ids_of_a_task_and_of_a_queue(caplog):
+@pytest.mark.parametrize("kind", ["object", "nan", "nul"])
+def test_a_result_that_cannot_be_stored_is_not_retried(signals, kind):
+    from shop.tasks import fail
+
+    result = fail.enqueue(kind)
+    assert burst(rules={Exception: Retry(after=timedelta(0))}).failed == 1
+    result.refresh()
+    assert (result.status, result.attempts) == ("FAILED", 1)
+    assert UNSTORED in result.errors[0].traceback
+    assert [seen["status"] for _, seen, _ in signals] == ["READY", "RUNNING", "FAILED"]
+
+
+def test_dedup_ids_of_a_task_and_of_a_queue():
     from shop.tasks import add, remind
 
     def ids(**option):
@@ -131,9 +150,17 @@ def test_dedup_ids_of_a_task_and_of_a_queue(caplog):
 
     first, other, again = ids(task_dedup_id="17")
     assert first == again != other
-    assert "task_dedup_id" not in caplog.text
-    assert len(set(ids(dedup_id="17"))) == 1
-    assert "use task_dedup_id" in caplog.text
+    with pytest.raises(DuplicateJob):
+        ids(dedup_id="17")
+
+
+def test_a_cancelled_task_can_be_enqueued_again(shop):
+    from shop.tasks import remind
+
+    first = remind.enqueue(1)
+    Client(connection=shop).cancel_jobs(job_ids=[int(first.id)])
+    assert remind.enqueue(1).id != first.id
+    assert burst().completed == 1
 
 
 def test_a_task_with_a_key_is_pickled():
@@ -189,12 +216,13 @@ def test_flags_override_the_settings():
 
 
 @pytest.fixture
-def periodic():
+def periodic(shop):
     from pgbaton.django.tasks import DECLARED
 
     yield importlib.import_module("shop.periodic")
     del sys.modules["shop.periodic"]
     DECLARED.clear()
+    shop.execute("select pgbaton.drop_schedule(name) from pgbaton.list_schedules()")
 
 
 def test_a_timeout_fails_the_task(periodic, signals):
@@ -215,7 +243,7 @@ def test_a_test_can_run_a_periodic_task(periodic, shop):
         advance_clock(client(), timedelta(days=366))
         assert not run_tasks(periodic=False)
         [job] = run_tasks().completed
-        assert periodic.report.get_result(str(job)).return_value == "eu 01-01 00:00"
+        assert periodic.report.get_result(str(job)).return_value == "eu 01-01 06:00"
         transaction.set_rollback(True)
 
 
@@ -225,7 +253,31 @@ def test_a_periodic_task(periodic, shop):
     assert burst().completed == 1
     [schedule] = Client(connection=shop).list_schedules()
     assert schedule.name == "default/shop.periodic.report"
-    assert periodic.report.get_result(str(schedule.last_job_id)).return_value == "eu 01-01 00:00"
+    assert periodic.report.get_result(str(schedule.last_job_id)).return_value == "eu 01-01 06:00"
+
+
+def test_a_schedule_follows_the_time_zone(periodic, shop):
+    from django.test import override_settings
+
+    for zone in ("Asia/Tokyo", "UTC", "Europe/Berlin"):
+        with override_settings(TIME_ZONE=zone):
+            burst()
+        [schedule] = Client(connection=shop).list_schedules()
+        assert (schedule.time_zone, schedule.next_run_at.astimezone(ZoneInfo(zone)).hour) == (
+            zone,
+            0,
+        )
+
+
+def test_a_schedule_that_was_stored_in_utc_keeps_its_times(periodic, shop, caplog):
+    client, name = Client(connection=shop), "default/shop.periodic.report"
+    client.declare_schedule(name, "default", "@yearly")
+    [before] = client.list_schedules()
+    burst()
+    [after] = client.list_schedules()
+    assert (after.job_type, after.next_run_at) == ("shop.periodic.report", before.next_run_at)
+    [warning] = [one.getMessage() for one in caplog.records if one.name == "pgbaton.schedules"]
+    assert name in warning
 
 
 @pytest.fixture

@@ -63,6 +63,7 @@ class ProducerCalls(Caller):
         headers: Mapping[str, str] | None = None,
         job_types: Iterable[str] | None = None,
         expires_in: Interval | None = None,
+        is_default_zone: bool | None = None,
     ) -> timedelta:
         """Registers a schedule that is declared in code, enqueues its due jobs, and returns the
         wait before the next call, at most a minute.
@@ -116,6 +117,9 @@ class ProducerCalls(Caller):
                 job of that definition.
             expires_in (Interval): each job expires this long after its scheduled time, however
                 late it was enqueued.
+            is_default_zone (bool): time_zone is the application's default, and was not chosen
+                for this schedule. It then does not move a schedule that was stored in UTC
+                without this flag: that keeps its times, with the notice 01B09. Default false.
 
         Returns:
             timedelta: the wait before the next call, at most a minute.
@@ -139,6 +143,7 @@ class ProducerCalls(Caller):
             headers=header_texts(headers),
             job_types=texts(job_types),
             expires_in=interval(expires_in),
+            is_default_zone=boolean(is_default_zone),
         )
         return answer
 

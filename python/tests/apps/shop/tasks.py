@@ -65,6 +65,10 @@ def fail(kind: str) -> Any:
             sys.exit(3)
         case "object":
             return object()
+        case "nan":
+            return float("nan")
+        case "nul":
+            return "\0"
         case "interrupt":
             raise KeyboardInterrupt
     raise NoFunds(kind)
