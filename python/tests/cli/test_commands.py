@@ -103,7 +103,7 @@ def test_options_of_a_job(run: Command, client: Client) -> None:
     )
     assert (job.run_at, job.max_attempts) == (datetime(2126, 1, 2, 2, 4, 5, tzinfo=UTC), 9)
     assert job.headers == {"a": "b=c", "d": ""}
-    again = ("enqueue", "orders", "--key", "7", "--dedup-id", "once")
+    again = ("enqueue", "orders", "--key", "7", "--type", "paid", "--dedup-id", "once")
     assert "PB006" in run(*again).stderr
     assert run.out(*again, "--skip-duplicates") == f"{job_id}\n"
     delayed = client.get_job(int(run.out("enqueue", "mail", "--delay", "1 day")))

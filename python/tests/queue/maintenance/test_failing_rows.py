@@ -102,10 +102,11 @@ def neglected(db: Session, clock: Clock) -> Iterator[Session]:
         " key_rate_interval => '1 minute')"
     )
     days(db, clock)
-    for n, name in enumerate(THREE):
+    for name in THREE:
         gone = [db.enqueue("mail", dedup_id=name)]  # the dedup id of a live job is kept
-        db.rows("select pgbaton.cancel_jobs(job_ids => %s)", gone)
+        db.complete(db.claim("mail"))
         db.rows("select pgbaton.delete_jobs(job_ids => %s)", gone)
+    for n, name in enumerate(THREE):
         db.enqueue("mail")
         db.enqueue(f"busy{n + 1}", expires_in="1 day")
         db.rows("insert into pgbaton.enqueue_run values (%s, '{1}', '2000-01-01', 1)", name)

@@ -352,8 +352,9 @@ def aged(db: Session, clock: Clock) -> Session:
     for name in ("good", "bad", "better"):
         # Of a job that is gone: the id of a live one is kept, that of a finished one goes with it.
         gone = [db.enqueue("mail", dedup_id=name)]
-        db.rows("select pgbaton.cancel_jobs(job_ids => %s)", gone)
+        db.complete(db.claim("mail"))
         db.rows("select pgbaton.delete_jobs(job_ids => %s)", gone)
+    for name in ("good", "bad", "better"):
         db.rows("select pgbaton.enqueue_job('mail', to_jsonb('dead ' || %s))", name)
         db.rows("insert into pgbaton.enqueue_run values (%s, '{1}', '2000-01-01', 1)", name)
     for job, token in db.claim("mail").items():
