@@ -83,7 +83,11 @@ def test_a_job_of_the_task_itself_needs_no_call(dsn, client, monkeypatch):
 
 def test_no_job_starts_while_its_limit_cannot_be_stored(own_dsn, caplog):
     with psycopg.connect(own_dsn) as conn:
-        conn.execute("alter table pgbaton.job add check (options is null)")
+        conn.execute("""
+            create or replace function pgbaton.adopt_max_attempts(
+                job_ids bigint[], lease_token bigint, max_attempts integer
+            ) returns setof integer language plpgsql as $$ begin raise exception 'refused'; end $$
+        """)
     worker, starts, _ = failing_worker(own_dsn, 1)
     with Client(own_dsn) as client:
         client.create_queue("mail")

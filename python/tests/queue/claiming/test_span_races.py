@@ -143,6 +143,20 @@ def test_a_call_finds_its_job_after_its_span_was_split(
     sound()
 
 
+@pytest.mark.parametrize("change", [*SPLITS, *LOSSES])
+def test_a_job_adopts_a_limit_only_if_it_is_still_held(db, open_session, sound, change):
+    claimed = Claimed(db)
+    changer, caller = open_session(), open_session()
+    claimed.begin_change(changer, change)
+    adopt = "select pgbaton.adopt_max_attempts(array[%(job)s], %(token)s, 3)"
+    waiting = caller.start(adopt, **claimed.arguments).until_blocked(changer)
+    changer.commit()
+    answer, stored = (3, 3) if change in SPLITS else (0, 20)
+    assert waiting.one() == answer
+    assert db.one("select (pgbaton.get_job(%s)).max_attempts", claimed.job) == stored
+    sound()
+
+
 def test_taking_over_500_spans_from_a_worker_finds_one_that_was_split(db, open_session, sound):
     db.rows("select pgbaton.create_queue('many')")
     db.take_keys_as_labels()
