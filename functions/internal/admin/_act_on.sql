@@ -8,7 +8,6 @@ as $$
 declare
     v_extra_attempts constant integer := coalesce(extra_attempts, 1);
     v_job_ids bigint[];
-    v_parent_ids bigint[];
     v_job_id bigint;
     v_span pgbaton.span;
     v_queue text;
@@ -43,14 +42,14 @@ begin
         v_done := cardinality(v_retried);
         v_job_ids := array(select unnest(v_job_ids) except select unnest(v_retried) order by 1);
     end if;
-    v_parent_ids := case when action = 'requeue' then pgbaton._awaited_jobs(v_job_ids) else '{}' end;
     foreach v_job_id in array v_job_ids loop
         v_span := pgbaton._live_span(v_job_id);
         continue when v_span.lo is null;
         v_queue := (select q.name from pgbaton.queue as q where q.id = v_span.queue_id);
-        if action in ('skip', 'delete')
-            or v_span.policy is null and (v_span.key_position is null or v_job_id <> all (v_parent_ids))
-        then
+        if action in ('skip', 'delete') or v_span.policy is null and not (
+            action = 'requeue' and v_span.key_position is not null
+            and exists (select from pgbaton.job_edge as e where e.parent_id = v_job_id)
+        ) then
             perform pgbaton._call_action(action, v_queue, v_job_id, reason, v_extra_attempts);
         else
             -- This job may be refused, which must not stop the others. Only such jobs cost a subtransaction.

@@ -20,6 +20,7 @@ pytestmark = pytest.mark.slow
 ONLY_SQL = {
     "ended_jobs_offset",
     "grant_queue",
+    "list_subscriptions",
     "repair_sequences",
     "revoke_queue",
 }

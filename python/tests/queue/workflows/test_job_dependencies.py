@@ -446,6 +446,27 @@ def test_a_requeue_waits_for_an_open_child_of_its_key(
     sound()
 
 
+def test_a_requeue_does_not_read_the_events_of_other_parents(flow: Session) -> None:
+    flow.rows("select pgbaton.create_fifo_queue('line', max_attempts => 1)")
+    jobs = [
+        flow.one("select pgbaton.enqueue_job('line', singleton_key => %s)", str(n))
+        for n in range(203)
+    ]
+    parents, others = jobs[:200], jobs[200:]
+    for parent in parents:
+        after(flow, parent)
+    for job, token in flow.claim("line", 203).items():
+        flow.rows("select pgbaton.fail_job(%s, 'no', %s)", job, token)
+    settle(flow)
+    requeue: LiteralString = "select pgbaton.requeue_dead_job(%s)"
+    flow.rows(requeue, others[0])
+    flow.begin()
+    before = measure(flow, requeue, others[1])
+    flow.rows("select pgbaton.requeue_dead_job(unnest(%s::bigint[]))", parents)
+    assert measure(flow, requeue, others[2]).buffers < 2 * before.buffers
+    flow.commit()
+
+
 def test_cancellation_follows_a_whole_chain(flow: Session, sound: Sound) -> None:
     """Level by level, one a claim: a chain of any length is never one transaction."""
     chain = [flow.enqueue("q")]
