@@ -49,13 +49,10 @@ begin
         if expires_ats is not null then
             perform pgbaton._watch_deadlines(queue.id, v_ids, expires_ats);
             if coalesce(run_at > v_now, false) or run_ats is not null then
-                perform pgbaton._warn_of_late_jobs(
-                    count(*), min(u.id), (array_agg(t.run_at order by u.id))[1],
-                    (array_agg(u.expires_at order by u.id))[1]
-                )
-                from unnest(v_ids, run_ats, expires_ats) as u (id, run_at, expires_at)
+                perform pgbaton._refuse_late_jobs(count(*), min(u.expires_at))
+                from unnest(run_ats, expires_ats) as u (run_at, expires_at)
                 cross join lateral (select coalesce(u.run_at, _add_batch.run_at)) as t (run_at)
-                where t.run_at > v_now and t.run_at >= u.expires_at
+                where t.run_at > v_now and t.run_at >= u.expires_at and not pgbaton._waits_for_parents(t.run_at)
                 having count(*) > 0;
             end if;
         end if;
