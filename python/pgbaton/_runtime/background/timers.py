@@ -48,6 +48,8 @@ async def _repeat(context: Context, pool: TimerConnection, timer: Timer, seconds
     while not await wait_for_event(context.lifecycle.stopping, seconds):
         try:
             seconds = await pool.database.retrying(partial(timer, pool.client))
+        except psycopg.errors.InvalidParameterValue:
+            raise  # a schedule that is not valid stops the worker, as it does at the start
         except Exception:
             log.exception("the timer %r failed", timer, extra={"pgbaton_event": "timer"})
             seconds = MINUTE
