@@ -15,6 +15,7 @@ from datetime import timedelta
 from types import ModuleType
 from typing import Any
 
+from pgbaton._client.exact_numbers import add_reader
 from pgbaton._connection.policy import Dsn, check_dsn
 from pgbaton._leftovers import ArgumentCheck, Code, leftover_checks
 from pgbaton._runtime.handlers.application import run_loop, woken_by_signals
@@ -279,6 +280,7 @@ class Worker:
                 function, kind, timeout, memory_limit, rules, expire_early=expire_early
             )
             self._handlers.add(queue, job_type, self._coding.around(handler))
+            self._keep_digits(queue, job_type)
             return function
 
         return register
@@ -354,9 +356,17 @@ class Worker:
                 expire_early=expire_early,
             )
             self._handlers.add(queue, job_type, handler)
+            self._keep_digits(queue, job_type)
             return function
 
         return register
+
+    _needs_digits = True
+    """Its `decode` may ask a Codec for a Decimal."""
+
+    def _keep_digits(self, queue: str, job_type: str | None) -> None:
+        if self._coding.decode is not None:
+            add_reader(self, queue, [job_type])
 
     def add(self, *tasks: Task[..., Any] | ModuleType) -> None:
         """Registers tasks with the worker.

@@ -16,6 +16,7 @@ from pgbaton._runtime.handlers.batch import Batch, jobs_per_slot
 from pgbaton._runtime.handlers.hooks import Around, Failure, Observer, Surrounding
 from pgbaton._runtime.handlers.invoke import run_async, run_sync
 from pgbaton._runtime.handlers.isolation import group_of, list_size, may_share_retry
+from pgbaton._runtime.handlers.tracing import consumer_span
 from pgbaton._runtime.jobs.pauses import Pauses
 from pgbaton._runtime.jobs.run import FIELDS, Run, RunningJob
 from pgbaton._runtime.outcomes import (
@@ -242,11 +243,9 @@ class Running:
 
     async def _outcome(self, run: Run) -> Outcome:
         if run.handler.kind != "async":
-            if not self._target.is_async:
-                hooks = [blocking(hook) for hook in self._hooks.around]
-                return run_sync(run, hooks, NO_LOOP)
-            loop = asyncio.get_running_loop()
-            return await asyncio.to_thread(run_sync, run, self._hooks.around, loop)
+            with consumer_span(run) as note:
+                note(outcome := await self._outcome_of_plain(run))
+            return outcome
         if self._target.is_async:
             return await asyncio.create_task(run_async(run, self._hooks.around))
         try:
@@ -257,6 +256,12 @@ class Running:
             "an event loop runs here: await run_jobs, with an AsyncClient or an asynchronous"
             " connection or session"
         )
+
+    async def _outcome_of_plain(self, run: Run) -> Outcome:
+        if not self._target.is_async:
+            return run_sync(run, [blocking(hook) for hook in self._hooks.around], NO_LOOP)
+        loop = asyncio.get_running_loop()
+        return await asyncio.to_thread(run_sync, run, self._hooks.around, loop)
 
     async def _report(self, outcomes: dict[Run, Outcome]) -> list[ReportedJob]:
         stacks, announces = self._settings.keep_stacks, bool(self._hooks.on_retry_expired)

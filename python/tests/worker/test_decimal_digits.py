@@ -19,7 +19,7 @@ import pytest
 import sqlalchemy
 from decimal_tasks import book, unwrapped
 
-from pgbaton import AsyncClient, BadArguments, Client, Worker, task
+from pgbaton import AsyncClient, BadArguments, Client, Codec, Worker, task
 from pgbaton._serde import digits
 from pgbaton._serde.json_text import JsonText
 from pgbaton.testing import run_jobs
@@ -235,6 +235,18 @@ def test_a_handler_beside_it_gets_plain_json(dsn, client):
     assert client.get_job(ids[0]).result == BOOKED
     assert seen == [json.loads(ARGUMENTS)]
     assert (type(seen[0]), type(seen[0]["amount"])) == (dict, float)
+
+
+@pytest.mark.parametrize("is_list", [False, True])
+def test_a_decoder_gives_a_handler_the_digits(dsn, client, is_list):
+    worker, seen = Worker(dsn, decode=lambda job: Codec().decode(job.payload, Pair)), []
+    if is_list:
+        worker.batch_handler("mail")(lambda jobs: seen.extend(job.payload for job in jobs))
+    else:
+        worker.handler("mail", "pair")(lambda job: seen.append(job.payload))
+    client.enqueue_job("mail", JsonText(f"[{LONG}, {LONG}]"), job_type="pair")
+    worker.run(burst=True)
+    assert repr(seen) == repr([Pair(Decimal(LONG), float(LONG))])
 
 
 @pytest.fixture(params=["psycopg", "sqlalchemy"])

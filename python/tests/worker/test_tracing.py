@@ -18,6 +18,7 @@ from workers import running, wait_for_state
 
 import pgbaton
 from pgbaton import AsyncClient, Client, RunningJob, Worker
+from pgbaton.testing import run_jobs
 
 pytestmark = pytest.mark.slow
 
@@ -176,6 +177,41 @@ def test_a_handler_has_the_baggage_of_its_own_job_only(
     assert [client.get_job(job_id).result for job_id in ids] == [
         {"customer": "acme"}, {}, {"outside": "any span"}
     ]  # fmt: skip
+
+
+def test_run_jobs_gives_a_handler_its_baggage(dsn: str, client: Client, tracer: Tracer) -> None:
+    from traced_handlers import baggage_of
+
+    (worker := Worker(dsn)).handler("mail")(baggage_of)
+    with with_baggage(customer="acme"):
+        job_id = client.enqueue_job("mail")
+    run_jobs(client, worker)
+    assert client.get_job(job_id).result == {"customer": "acme"}
+
+
+@pytest.mark.parametrize("kind", ["async", "thread"])
+def test_the_span_of_a_list_links_to_each_job(
+    dsn: str, client: Client, spans: InMemorySpanExporter, tracer: Tracer, kind: str
+) -> None:
+    async def work_async(jobs: list[RunningJob]) -> None:
+        pass
+
+    worker = Worker(dsn)
+    worker.batch_handler("orders", max_size=4)(work_async if kind == "async" else lambda jobs: None)
+    requests = {}
+    for key in "abc":
+        with tracer.start_as_current_span("request") as request:
+            requests[str(client.enqueue_job("orders", singleton_key=key))] = request
+    client.enqueue_job("orders", singleton_key="without a trace")
+    worker.run(burst=True)
+    [span] = consumers(spans)
+    assert is_child(span, next(iter(requests.values())))
+    assert {
+        link.attributes["messaging.message.id"]: link.context.span_id for link in span.links
+    } == {job_id: request.get_span_context().span_id for job_id, request in requests.items()}
+    assert span.attributes["messaging.batch.message_count"] == 4
+    assert span.attributes["messaging.destination.name"] == "orders"
+    assert span.attributes.keys().isdisjoint({"messaging.message.id", "pgbaton.singleton_key"})
 
 
 def test_jobs_that_a_handler_enqueues_join_its_trace(

@@ -41,10 +41,12 @@ class BatchFunction:
 class BatchCall(Run):
     """The call of a batch handler. Its progress is that of the first job."""
 
-    def __init__(self, first: Run, handler: Handler) -> None:
+    def __init__(self, runs: Sequence[Run], handler: Handler) -> None:
+        first = runs[0]
         job = RunningJob(*FIELDS(first.job))
         super().__init__(job, handler, first.lifespan_state, first.worker_id, link=first.link)
         self._first = first
+        self.runs = runs
 
     def note_progress(self, values: dict[str, Any]) -> None:
         self._first.note_progress(values)
@@ -54,7 +56,7 @@ class BatchCall(Run):
 
 
 class Batch:
-    """`call` is run like any handler; hooks and tracing see it as the first job."""
+    """`call` is run like any handler; hooks see it as the first job."""
 
     def __init__(self, runs: Sequence[Run]) -> None:
         first = runs[0]
@@ -69,7 +71,7 @@ class Batch:
         self._undecoded: dict[int, Outcome] = {}
         self._returned: dict[int, Outcome] = {}
         call = self._call_async if first.handler.kind == "async" else self._call
-        self.call: Run = BatchCall(first, replace(first.handler, function=call))
+        self.call: Run = BatchCall(runs, replace(first.handler, function=call))
         for run in runs:
             run.interrupt = partial(self._interrupt, run)
             run.retry_group = run.retry_group or first.job.id

@@ -7,13 +7,14 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from pgbaton._client.tracing import is_used, record_failure
-from pgbaton._runtime.jobs.run import Run
+from pgbaton._runtime.handlers.batch import BatchCall
+from pgbaton._runtime.jobs.run import Run, RunningJob
 from pgbaton._runtime.outcomes import Failed, Outcome
 from pgbaton.models import ClaimedJob
 
 if TYPE_CHECKING:
     from opentelemetry.context import Context
-    from opentelemetry.trace import Span
+    from opentelemetry.trace import Link, Span
 
 Note = Callable[[Outcome], None]
 
@@ -30,13 +31,17 @@ def consumer_span(run: Run) -> AbstractContextManager[Note]:
 def _span_of(run: Run) -> Iterator[Note]:
     from opentelemetry import context, trace
 
-    job = run.job
+    job, attributes, links = run.job, attributes_of(run.job), []
+    if isinstance(run, BatchCall):
+        jobs = [one.job for one in run.runs]
+        attributes, links = _attributes_of_list(jobs), _links_to(jobs)
     token = context.attach(_origin(job))  # as a mere parent it would not bring its baggage
     try:
         with trace.get_tracer("pgbaton").start_as_current_span(
             f"process {job.queue}",
             kind=trace.SpanKind.CONSUMER,
-            attributes=attributes_of(job),
+            attributes=attributes,
+            links=links,
             record_exception=False,
             set_status_on_exception=False,
         ) as span:
@@ -50,6 +55,25 @@ def _origin(job: ClaimedJob) -> Context:
     from opentelemetry import context, propagate
 
     return propagate.extract(job.headers or {}, context.Context())
+
+
+def _links_to(jobs: list[RunningJob]) -> list[Link]:
+    """A link to the span that enqueued each job, if one did."""
+    from opentelemetry import trace
+
+    origins = {job.id: trace.get_current_span(_origin(job)).get_span_context() for job in jobs}
+    return [
+        trace.Link(origin, {"messaging.message.id": str(job_id)})
+        for job_id, origin in origins.items()
+        if origin.is_valid
+    ]
+
+
+def _attributes_of_list(jobs: list[RunningJob]) -> dict[str, str | int]:
+    """Those that all its jobs have in common, and their number."""
+    first, *others = (attributes_of(job).items() for job in jobs)
+    common = {name: value for name, value in first if all((name, value) in one for one in others)}
+    return common | {"messaging.batch.message_count": len(jobs)}
 
 
 def attributes_of(job: ClaimedJob) -> dict[str, str | int]:
