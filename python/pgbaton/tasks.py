@@ -415,6 +415,8 @@ class Task[**P, R]:
         try:
             return result if result is None else self._codec.encode(result)
         except Exception as error:
+            if inspect.iscoroutine(result):  # it never ran, as the worker will say
+                return result
             error.add_note(UNSTORED)
             raise
 

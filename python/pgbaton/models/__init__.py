@@ -156,11 +156,18 @@ class JobReport:
 
     job_id: int
     lease_token: int
-    outcome: Literal["completed", "failed", "released", "deferred", "cancelled", "unstarted"] = (
-        "completed"
-    )
-    """Released, deferred and unstarted jobs lose no attempt; `cancelled` acknowledges a
-    cancellation."""
+    outcome: Literal[
+        "completed",
+        "failed",
+        "released",
+        "deferred",
+        "cancelled",
+        "unstarted",
+        "interrupted",
+        "abandoned",
+    ] = "completed"
+    """Released, deferred and unstarted jobs lose no attempt. Interrupted and abandoned ones fail on
+    their last attempt, and are otherwise released. `cancelled` acknowledges a cancellation."""
     result: Any = None
     """Of a completed job."""
     error_message: str | None = None

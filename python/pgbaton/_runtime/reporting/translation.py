@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
-from typing import Any
 
 from psycopg.errors import UntranslatableCharacter
 
@@ -67,8 +66,9 @@ def _of_unfinished(run: Run, outcome: Outcome, keep_stacks: bool, announces: boo
     if isinstance(outcome, Unstarted):
         return report("unstarted")
     if isinstance(outcome, Interrupted):
-        kind: Any = "abandoned" if outcome.is_abandoned else "interrupted"
-        return report(kind, error_message=outcome.reason)
+        if outcome.is_abandoned:
+            return report("abandoned", error_message=outcome.reason)
+        return report("interrupted", error_message=outcome.reason)
     if outcome == Released():
         return report("released")
     return report(
