@@ -78,7 +78,7 @@ def test_a_job_that_ran_twice_is_found_with_its_first_worker(run, client, warm):
     assert re.search("attempt 1: lost, .* ago, after .*, by frozen", run.out("job", "show", twice))
 
 
-@pytest.mark.parametrize(("flags", "kept"), [([], None), (["--resume"], 7)])
+@pytest.mark.parametrize(("flags", "kept"), [([], None), (["--restart"], None), (["--resume"], 7)])
 def test_a_corrected_job_starts_over_unless_it_is_resumed(run, client, flags, kept):
     job_id = client.enqueue_job("mail")
     [job] = client.claim_job_batch("w", ["mail"])
