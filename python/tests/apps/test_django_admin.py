@@ -154,7 +154,7 @@ def test_the_model_has_no_rows(shop: Shop) -> None:
 
     Client(connection=shop).enqueue_job("mail")
     said = io.StringIO()
-    call_command("dumpdata", "pgbaton", "--all", stdout=said)
+    call_command("dumpdata", "pgbaton.Job", "--all", stdout=said)
     assert said.getvalue().strip() == "[]"
 
 

@@ -219,10 +219,10 @@ def test_flags_override_the_settings():
 def periodic(shop):
     from pgbaton.django.tasks import DECLARED
 
+    shop.execute("select pgbaton.drop_schedule(name) from pgbaton.list_schedules()")
     yield importlib.import_module("shop.periodic")
     del sys.modules["shop.periodic"]
     DECLARED.clear()
-    shop.execute("select pgbaton.drop_schedule(name) from pgbaton.list_schedules()")
 
 
 def test_a_timeout_fails_the_task(periodic, signals):

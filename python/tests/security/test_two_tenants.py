@@ -184,6 +184,7 @@ def values_at(victim: Tenant, offset: dict[str, Any]) -> dict[str, list[Any]]:
         "since": ["-infinity"],
         "until timestamp with time zone": ["infinity"],
         "priority": [100],
+        "max_attempts": [3],
         "filter_id": [1],
         "lane_ids": [list(range(1, 101))],
         "tenant": [victim.its("customer")],

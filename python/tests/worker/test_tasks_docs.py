@@ -7,6 +7,7 @@ import logging
 import re
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import nullcontext
 from datetime import timedelta
 from pathlib import Path
 from types import ModuleType
@@ -45,7 +46,8 @@ def page(
     monkeypatch.setenv("PGBATON_DSN", dsn)
     closed: list[str] = []
     monkeypatch.setattr(
-        "pgbaton.django._connections.close_old_connections", lambda: closed.append("django")
+        "pgbaton.django._connections.fresh_connections",
+        lambda: nullcontext(closed.append("django")),
     )
 
     def read(name: str) -> ModuleType:
@@ -134,7 +136,7 @@ def test_the_hooks(
     good = look.enqueue(client, False)
     bad = look.enqueue(client, True)
     assert worker.run(burst=True) == Counts(completed=2, failed=1)
-    assert hooks.closed == ["django"] * 6
+    assert hooks.closed == ["django"] * 3
     with psycopg.connect(dsn) as conn:
         assert conn.execute("select amount from booking").fetchall() == [(12,)]
     said = capsys.readouterr().out
