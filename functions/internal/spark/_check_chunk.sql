@@ -60,6 +60,12 @@ begin
     where r.run_at is not null;
     perform pgbaton._check_deadline(d.expires_at, d.expires_in)
     from (select distinct unnest(chunk.expires_ats) as expires_at, unnest(chunk.expires_ins) as expires_in) as d;
+    if chunk.expires_ats is not null and chunk.run_ats is not null then
+        perform pgbaton._refuse_late_jobs(count(*), min(d.expires_at))
+        from unnest(chunk.run_ats, chunk.expires_ats) as d (run_at, expires_at)
+        where d.run_at >= d.expires_at and d.run_at > pgbaton._now()
+        having count(*) > 0;
+    end if;
     v_waits := pgbaton._parse_dependencies(afters, on_faileds, chunk.run_ats);
     -- The commit checks the parents again, since they may be deleted before then.
     perform pgbaton._require_row_parents(pgbaton._new_row_dependencies(queue, chunk.run_id, v_waits, chunk.dedup_ids));
