@@ -19,14 +19,9 @@ begin
         select v_new_ids || pgbaton._reclaim_dedup_ids(queue.id, array_agg(f.dedup_id), array_agg(f.job_id))
         into v_new_ids
         from (
-            select u.dedup_id, d.job_id from unnest(dedup_ids, run_payloads) as u (dedup_id, payload)
-            cross join lateral (
-                select o.job_id from pgbaton.dedup as o
-                where o.queue_id = queue.id and o.dedup_id = u.dedup_id and o.job_id <> 0
-                offset 0
-            ) as d
-            group by u.dedup_id, d.job_id
-            having bool_and(pgbaton._frees_dedup_id(d.job_id, u.payload))
+            select d.dedup_id, d.job_id from pgbaton._doubtful_dedup_ids(queue.id, dedup_ids, run_payloads) as d
+            group by d.dedup_id, d.job_id
+            having bool_and(d.is_free)
         ) as f;
     end if;
 

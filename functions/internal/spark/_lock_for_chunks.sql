@@ -40,21 +40,12 @@ begin
                 + cardinality(pgbaton._reclaim_dedup_ids(queue.id, array_agg(f.dedup_id), array_agg(f.job_id)))
             into v_reserved
             from (
-                select r.dedup_id, r.job_id
-                from (
-                    select u.dedup_id, d.job_id, pgbaton._frees_dedup_id(d.job_id, u.payload) as is_free
-                    from pgbaton.spark_chunk as c
-                    cross join lateral unnest(c.dedup_ids, c.payloads) as u (dedup_id, payload)
-                    cross join lateral (
-                        select o.job_id from pgbaton.dedup as o
-                        where o.queue_id = queue.id and o.dedup_id = u.dedup_id and o.job_id <> 0
-                        offset 0
-                    ) as d
-                    where c.queue = queue.name and c.attempt = any (attempts)
-                    offset 0  -- keeps the payloads out of the sort
-                ) as r
-                group by r.dedup_id, r.job_id
-                having bool_and(r.is_free)
+                select d.dedup_id, d.job_id
+                from pgbaton.spark_chunk as c
+                cross join lateral pgbaton._doubtful_dedup_ids(queue.id, c.dedup_ids, c.payloads) as d
+                where c.queue = queue.name and c.attempt = any (attempts)
+                group by d.dedup_id, d.job_id
+                having bool_and(d.is_free)
             ) as f;
         end if;
     end if;
