@@ -178,7 +178,7 @@ class Started:
 def started_by_another_process(program: str, *arguments: object) -> Iterator[Started]:
     """Runs the program, which has to make `server` and call `tell`."""
     prelude = (
-        "import signal, sys; from pathlib import Path\n"
+        "import signal, sys, time; from pathlib import Path\n"
         # Whoever starts the tests in the background may have them ignore these.
         "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
         "signal.signal(signal.SIGHUP, signal.SIG_DFL)\n"
@@ -186,7 +186,8 @@ def started_by_another_process(program: str, *arguments: object) -> Iterator[Sta
         "def tell(server):\n"
         "    pid = (server.data / 'postmaster.pid').read_text().split()[0]\n"
         "    print(pid, server.home, _postmaster(server.data).socket_dir, flush=True)\n"
-        "    signal.pause()\n"
+        # signal.pause would miss a signal that arrives just before it.
+        "    while True: time.sleep(0.05)\n"
     )
     command = [sys.executable, "-c", prelude + program, *map(str, arguments)]
     with subprocess.Popen(
