@@ -15,6 +15,7 @@ import uuid
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from typing import Any, LiteralString
+from unittest.mock import patch
 
 import profiled
 import psycopg
@@ -57,6 +58,13 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     names = [item.nodeid for item in items if " at 0x" in item.nodeid]
     if names:
         raise pytest.UsageError(f"the address of an object stands in the name of {names[0]}")
+
+
+@pytest.fixture(autouse=True)
+def own_task_names() -> Iterator[None]:
+    """Each test stands for a program of its own, so its tasks may have the names of another's."""
+    with patch.dict("pgbaton._task_names._DECLARED", clear=True):
+        yield
 
 
 @pytest.fixture(scope="session")
