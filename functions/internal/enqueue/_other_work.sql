@@ -1,10 +1,13 @@
 -- How the job of a dedup id differs from a new job in this lane: 'job type' or 'tenant'. Returns no row if both are the
--- same work, or if the id has no job. Must stay inlinable.
-create or replace function pgbaton._other_work(queue_id integer, dedup_id text, lane_id integer)
+-- same work, or if the id has no job. A new job without a type names no other task, so it may repeat a job of any type,
+-- but not replace it. Must stay inlinable.
+create or replace function pgbaton._other_work(
+    queue_id integer, dedup_id text, lane_id integer, replaces boolean default false
+)
 returns table (job_id bigint, difference text)
 language sql stable
 as $$
-    select d.job_id, case when h.job_type <> n.job_type then 'job type' else 'tenant' end
+    select d.job_id, case when h.tenant <> n.tenant then 'tenant' else 'job type' end
     from (
         select o.job_id, o.erased_job_type, o.erased_tenant,
             (select j.lane_id from pgbaton.job as j where j.id = o.job_id) as lane_id
@@ -24,5 +27,5 @@ as $$
         where l.id = _other_work.lane_id and h.job_type is not null
         offset 0
     ) as n
-    where (h.job_type, h.tenant) <> (n.job_type, n.tenant)
+    where h.tenant <> n.tenant or h.job_type <> n.job_type and (n.job_type <> '' or replaces)
 $$;

@@ -1,7 +1,7 @@
--- Raises PB006 if the dedup id belongs to a job of another type or tenant than those of the lane.
+-- Raises PB006 if the dedup id belongs to a job that is _other_work than a new job in the lane.
 -- row_no: the new job's number in a list, for messages.
 create or replace function pgbaton._refuse_other_work(
-    queue pgbaton.queue, dedup_id text, lane_id integer, row_no bigint default null
+    queue pgbaton.queue, dedup_id text, lane_id integer, row_no bigint default null, replaces boolean default false
 )
 returns void
 language plpgsql volatile
@@ -9,7 +9,8 @@ as $$
 declare
     v_other record;
 begin
-    select o.job_id, o.difference into v_other from pgbaton._other_work(queue.id, dedup_id, lane_id) as o;
+    select o.job_id, o.difference into v_other
+    from pgbaton._other_work(queue.id, dedup_id, lane_id, replaces) as o;
     if found then
         raise exception using
             errcode = 'PB006',

@@ -15,6 +15,7 @@ declare
     v_on_duplicates text[];
     v_request pgbaton.enqueue_request;
     v_known_id bigint;
+    v_replaces boolean;
     v_outcome pgbaton.enqueue_outcome;
     v_outcomes pgbaton.enqueue_outcome[];
 begin
@@ -29,22 +30,24 @@ begin
         v_request := requests[v_ordinal];
         select nullif(d.job_id, 0) into v_known_id from pgbaton.dedup as d
         where d.queue_id = queue.id and d.dedup_id = v_request.dedup_id;
+        v_replaces := v_request.on_duplicate is not distinct from 'replace';
         if v_known_id is null then
             null;
-        elsif exists (select from pgbaton._other_work(queue.id, v_request.dedup_id, v_request.lane_id)) then
+        elsif exists (select from pgbaton._other_work(queue.id, v_request.dedup_id, v_request.lane_id, v_replaces)) then
             if not pgbaton._frees_dedup_id(v_known_id) then
                 perform pgbaton._refuse_other_work(
-                    queue, v_request.dedup_id, v_request.lane_id, case when cardinality(requests) > 1 then v_ordinal end
+                    queue, v_request.dedup_id, v_request.lane_id,
+                    case when cardinality(requests) > 1 then v_ordinal end, v_replaces
                 );
             end if;
             v_known_id := null;
         -- A replacement needs even a cancelled job: that, or what it waited for, may still be running.
-        elsif v_request.on_duplicate is distinct from 'replace' and pgbaton._frees_dedup_id(v_known_id) then
+        elsif not v_replaces and pgbaton._frees_dedup_id(v_known_id) then
             v_known_id := null;
         end if;
         if v_known_id is not null and v_request.on_duplicate = 'error' then
             perform pgbaton._refuse_duplicate(queue, v_request.dedup_id);
-        elsif v_known_id is not null and v_request.on_duplicate is distinct from 'replace' then
+        elsif v_known_id is not null and not v_replaces then
             v_outcome := row(v_ordinal, v_known_id, 'duplicate');
         else
             select v_ordinal, p.job_id, p.outcome into v_outcome

@@ -287,7 +287,8 @@ class ProducerCalls(Caller):
                 payload is stored if the job fails permanently.
             dedup_id (Name): your own id for the job, so that the call can be repeated; not
                 blank. A job that is cancelled or expires frees it. If a job of another type or
-                tenant has it, the call raises DuplicateJob whatever on_duplicate says.
+                tenant has it, the call raises DuplicateJob whatever on_duplicate says. A job
+                without a type can be the duplicate of any type, but not its replacement.
             on_duplicate (str): what happens if the dedup_id already exists in the queue, or the
                 policy allows no further job of the key. error raises DuplicateJob, and skip
                 returns the id of the earlier job. replace substitutes the new job for an
