@@ -1,4 +1,4 @@
-"""Formats errors and values for the command line and the gateway."""
+"""Formats errors and values for messages, the command line and the gateway."""
 
 from __future__ import annotations
 
@@ -11,6 +11,22 @@ from datetime import datetime, timedelta
 from typing import Any
 
 import psycopg
+
+MAX_QUOTED = 60
+
+
+def quoted(value: object) -> str:
+    """A caller's name or option for a message: the start of a text, a number, or else its type.
+
+    Payloads, tasks' arguments and DSNs hold secrets: give their path and type instead.
+    """
+    if isinstance(value, str):
+        if len(value) > MAX_QUOTED:
+            return f"{value[:MAX_QUOTED]!r}... ({len(value)} characters)"
+        return str.__repr__(value)
+    if value is None or isinstance(value, float) or (isinstance(value, int) and abs(value) < 2**64):
+        return repr(value)
+    return f"a value of type {type(value).__name__}"
 
 
 def printable(text: str) -> str:

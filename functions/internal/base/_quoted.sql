@@ -1,4 +1,4 @@
--- A user's name for a headline: in double quotes, and shortened.
+-- A user's name for a message: in double quotes, and cut to 60 characters. Null for null.
 create or replace function pgbaton._quoted(name text)
 returns text
 language plpgsql immutable parallel safe
