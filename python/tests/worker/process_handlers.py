@@ -140,20 +140,7 @@ KEPT = []
 def call_service(answer):
     """Ends with an error that mentions memory, although no allocation has failed."""
     text = "CUDA out of memory"
-    try:
-        if answer.startswith("native"):
-            float(text)
-        raise (KeyError if answer == "rule" else RuntimeError)(text)
-    except Exception as error:
-        for word, ruling in [
-            ("fail", Fail(text)),
-            ("retry", Retry(text, after="1 hour")),
-            ("snooze", Snooze("1 hour")),
-            ("group", ExceptionGroup(text, [Fail(text), error])),
-        ]:
-            if answer.endswith(word):
-                raise ruling from error
-        raise
+    raise {"rule": KeyError, "fail": Fail}.get(answer, RuntimeError)(text)
 
 
 def allocate(job):

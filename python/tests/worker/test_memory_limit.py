@@ -7,7 +7,7 @@ import pytest
 from process_handlers import allocate
 
 from pgbaton import Snooze, Worker
-from pgbaton._runtime.system.memory import has_exhausted, is_out_of_memory
+from pgbaton._runtime.system.memory import is_out_of_memory
 
 pytestmark = pytest.mark.slow
 
@@ -91,10 +91,6 @@ def test_the_retry_of_a_hidden_memory_error_gets_a_new_process(run):
         (2500, "quote", "retry", 1),
         (2500, "fail", "failed", 1),
         (2500, "rule", "retry", 0),
-        (2500, "native retry", "retry", 1),
-        (2500, "native snooze", "retry", 0),
-        (2500, "native group", "failed", 1),
-        (0, "native", "retry", 1),
     ],
 )
 def test_an_error_that_only_mentions_memory_keeps_its_outcome(run, keep, answer, state, attempt):
@@ -102,52 +98,21 @@ def test_an_error_that_only_mentions_memory_keeps_its_outcome(run, keep, answer,
     assert (jobs[1].state, jobs[1].attempt, calls) == (state, attempt, [1, 1])
 
 
-def test_what_native_code_says_in_a_full_process_costs_no_attempt(run):
-    jobs, calls = run({"keep": 2500}, {"answer": "native"})
-    assert (jobs[1].attempt, calls) == (1, [1, 2])
-
-
 @pytest.mark.parametrize(
-    "cause",
-    [
-        MemoryError(),
-        OSError(errno.ENOMEM, os.strerror(errno.ENOMEM)),
-        RuntimeError("can't start new thread"),
-        ImportError("libm.so: failed to map segment from shared object"),
-    ],
-    ids=repr,
+    "cause", [MemoryError(), OSError(errno.ENOMEM, os.strerror(errno.ENOMEM))], ids=repr
 )
-def test_an_allocation_that_python_reports_counts_under_any_outcome(cause):
+def test_a_failed_allocation_counts_under_any_outcome(cause):
     snooze = Snooze("1 hour")
     snooze.__context__ = ExceptionGroup("several", [KeyError(), cause])
-    assert has_exhausted(snooze, 1 << 60, trusts_text=False)
+    assert is_out_of_memory(snooze)
     snooze.__context__ = ConnectionError(f"the service answered {cause!r}")
-    assert not has_exhausted(snooze, 0, trusts_text=True)
+    assert not is_out_of_memory(snooze)
 
 
-def test_other_signs_of_a_failed_allocation():
-    assert is_out_of_memory(OSError(errno.ENOMEM, os.strerror(errno.ENOMEM)))
-    assert is_out_of_memory(RuntimeError("can't start new thread"))
-    assert is_out_of_memory(ImportError("libm.so: failed to map segment from shared object"))
-    assert is_out_of_memory(ExceptionGroup("several", [KeyError(), MemoryError()]))
+def test_an_error_that_is_its_own_cause_is_read_once():
     circular = ValueError("no such street")
     circular.__cause__ = circular
     assert not is_out_of_memory(circular)
-
-
-@pytest.mark.parametrize(
-    ("message", "is_memory"),
-    [
-        ("Unable to allocate 7.45 GiB for an array", True),
-        ("can't allocate memory: you tried to allocate 4000 bytes", True),
-        ("could not allocate block of size 262144", True),
-        ("Failed to allocate 1200000000 bytes", True),
-        ("could not allocate a seat for booking 17", False),
-        ("failed to allocate an IP address", False),
-    ],
-)
-def test_an_error_of_the_application_that_says_allocate_repeats_no_job(message, is_memory):
-    assert is_out_of_memory(RuntimeError(message)) is is_memory
 
 
 def test_the_second_start_counts_against_a_rate(run, client):

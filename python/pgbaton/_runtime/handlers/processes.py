@@ -47,7 +47,6 @@ from pgbaton._runtime.outcomes import (
 )
 from pgbaton._runtime.system.memory import (
     address_space,
-    has_exhausted,
     is_out_of_memory,
     peak_address_space,
     resident_memory,
@@ -74,8 +73,6 @@ class Child:
         """It has run no job yet."""
         self.is_exhausted = False
         """Its job ran out of memory, or it died, which is how native code and the kernel say so."""
-        self.may_be_exhausted = False
-        """Its job's error speaks of memory, which may be another system's."""
         self.has_unread_answer = False
         """It would take that for its next job."""
         self.has_failed_setup = False
@@ -100,7 +97,7 @@ class Child:
                 if what == "outcome":
                     return unpacked(*values)
                 if what == "memory":
-                    self.may_be_exhausted, self.is_exhausted = True, values
+                    self.is_exhausted = True
                 elif what == "progress":
                     run.note_progress(values)
                 elif what == "is_stopping":
@@ -272,9 +269,7 @@ class Processes:
 
     def _is_spent(self, child: Child, handler: Handler, outcome: Outcome) -> bool:
         """Whether there is a reason, such as its memory, to give it no further job."""
-        if child.is_exhausted or child.may_be_exhausted:
-            return True
-        if child.has_unread_answer or child.has_failed_setup:
+        if child.is_exhausted or child.has_unread_answer or child.has_failed_setup:
             return True
         limit = handler.memory_limit
         if limit is not None and is_unexplained(outcome) and address_space(child.pid) > limit / 2:
@@ -484,11 +479,9 @@ def _outcome(run: ReportingRun) -> Outcome:
         with scope(), fresh_connections(), _memory_limit(handler.memory_limit):
             result = handler.function(job)
     except BaseException as error:
-        outcome, limit = of_error(error, handler.rules), handler.memory_limit
         if is_out_of_memory(error):
-            trusts_text = is_unexplained(outcome)  # no text overrules what the handler asked for
-            run.tell("memory", limit is not None and has_exhausted(error, limit, trusts_text))
-        return outcome
+            run.tell("memory")
+        return of_error(error, handler.rules)
     return of_result(result)
 
 
