@@ -26,7 +26,7 @@ begin
     if not found then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('schedule "%s" does not exist', name),
+            message = format('schedule %s does not exist', pgbaton._quoted(name)),
             hint = 'pgbaton.list_schedules() shows the existing schedules.';
     end if;
     perform pgbaton._audit_change(

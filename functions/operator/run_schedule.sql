@@ -27,7 +27,7 @@ begin
     if not found then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('schedule "%s" does not exist', name),
+            message = format('schedule %s does not exist', pgbaton._quoted(name)),
             hint = 'pgbaton.list_schedules() shows the existing schedules.';
     end if;
     v_schedule.next_run_at := pgbaton._now();  -- for the job only

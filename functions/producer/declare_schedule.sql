@@ -57,6 +57,7 @@ declare
     v_new pgbaton.schedule;
     v_stays_in_utc boolean;
 begin
+    perform pgbaton._check_cron_size(cron, time_zone);
     select s.* into v_schedule from pgbaton.schedule as s
     where s.name = declare_schedule.name and (v_allowed is null or s.queue_id = any (v_allowed));
     if found then

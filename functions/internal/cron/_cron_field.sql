@@ -38,7 +38,7 @@ begin
         then
             raise exception using
                 errcode = 'invalid_parameter_value',
-                message = format('cron field "%s" is not valid', field),
+                message = format('cron field %s is not valid', pgbaton._quoted(field)),
                 hint = format(
                     'Use numbers from %s to %s, *, lists (1,2), ranges (1-5) and steps (*/5 or 10-20/2).%s',
                     lowest, highest, case special

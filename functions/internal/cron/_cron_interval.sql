@@ -20,7 +20,7 @@ begin
     if v_seconds is null or v_seconds not between 1 and 3650 * 86400 then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('%L is not a valid interval schedule', cron),
+            message = format('%s is not a valid interval schedule', pgbaton._quoted(cron)),
             hint = 'Pass 1 second to 3650 days, in seconds, minutes, hours and days, for example @every 1h 30m.';
     end if;
     return make_interval(secs => v_seconds);

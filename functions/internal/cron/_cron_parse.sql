@@ -21,7 +21,7 @@ begin
     if cron is null or cardinality(v_fields) <> 5 then
         raise exception using
             errcode = case when cron is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
-            message = format('cron expression %s does not have five fields', coalesce(quote_literal(cron), 'null')),
+            message = format('cron expression %s does not have five fields', coalesce(pgbaton._quoted(cron), 'null')),
             hint = 'The fields are minute, hour, day of month, month and weekday, for example 0 9 * * MON-FRI. '
                 || v_quartz;
     elsif '?' = any (v_fields) then

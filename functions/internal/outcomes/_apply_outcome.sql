@@ -21,7 +21,7 @@ begin
     then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('job %s has the outcome "%s"', job_ids[1], left(outcome, 100)),
+            message = format('job %s has the outcome %s', job_ids[1], pgbaton._quoted(outcome)),
             hint = 'Pass completed, failed, released, interrupted, abandoned, cancelled, unstarted, or deferred with '
                 'run_in.';
     elsif outcome in ('failed', 'interrupted', 'abandoned') then

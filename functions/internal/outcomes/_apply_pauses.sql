@@ -15,7 +15,7 @@ begin
     loop
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('the outcome of job %s has the pause "%s"', v_outcome.job_id, left(v_outcome.pause, 100)),
+            message = format('job %s has the pause %s', v_outcome.job_id, pgbaton._quoted(v_outcome.pause)),
             hint = 'Pass tenant or queue, and only with the outcome deferred.';
     end loop;
     for v_pause in

@@ -16,7 +16,7 @@ begin
         where o.progress not between 0 and 100 or o.events_count < 0 or o.min_run_in not between '0' and '100 years'
             or o.min_run_in is not null and o.outcome is distinct from 'failed';
     exception when data_exception then
-        v_problem := left(sqlerrm, 200);
+        v_problem := pgbaton._conversion_error(sqlerrm);
     end;
     if v_problem is not null then
         raise exception using

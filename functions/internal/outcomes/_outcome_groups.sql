@@ -32,7 +32,7 @@ exception when invalid_text_representation or numeric_value_out_of_range or inva
 then
     raise exception using
         errcode = 'invalid_parameter_value',
-        message = format('outcomes has an invalid value: %s', left(sqlerrm, 200)),
+        message = format('outcomes has an invalid value: %s', pgbaton._conversion_error(sqlerrm)),
         hint = 'job_id, lease_token and retry_group are integers, retryable, rest_started, isolate, '
             'expire_early and announces_expiry are booleans, and run_in is an interval such as "5 s".';
 end;

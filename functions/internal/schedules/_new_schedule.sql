@@ -12,13 +12,14 @@ declare
     v_new pgbaton.schedule;
 begin
     perform pgbaton._check_schedule_name(name);
+    perform pgbaton._check_cron_size(cron, time_zone);
     perform pgbaton._check_payload(payload);
     perform pgbaton._check_key(queue, singleton_key);
     perform pgbaton._check_deadline(null, expires_in);
     if missed_runs is null or missed_runs not in ('coalesce', 'skip', 'all') then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('missed_runs is %s', coalesce(quote_literal(missed_runs), 'null')),
+            message = format('missed_runs is %s', coalesce(pgbaton._quoted(missed_runs), 'null')),
             hint = 'Pass ''coalesce'' (one job for all), ''skip'' (none) or ''all'' (one each).';
     end if;
     -- pg_timezone_names reads every zone file, so the default is not looked up.
@@ -31,14 +32,14 @@ begin
     if v_new.time_zone is null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('time zone %s is unknown', coalesce(quote_literal(time_zone), 'null')),
+            message = format('time zone %s is unknown', coalesce(pgbaton._quoted(time_zone), 'null')),
             hint = 'Pass a name of pg_timezone_names, for example Europe/Berlin.';
     end if;
     v_new.next_run_at := pgbaton._cron_next(cron, time_zone, after);
     if v_new.next_run_at is null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('cron expression "%s" matches no date', cron),
+            message = format('cron expression %s matches no date', pgbaton._quoted(cron)),
             hint = 'Check its day and month fields.';
     end if;
     perform pgbaton._lane_id(queue, priority, job_type, tags);

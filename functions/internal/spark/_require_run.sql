@@ -14,7 +14,7 @@ begin
     ) then
         raise exception using
             errcode = 'undefined_object',
-            message = format('run "%s" does not exist', run_id),
+            message = format('run %s does not exist', pgbaton._quoted(run_id)),
             hint = 'You enqueued no part of it, or it finished more than 30 days ago.';
     end if;
     return v_allowed;

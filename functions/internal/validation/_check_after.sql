@@ -17,7 +17,7 @@ begin
     if on_failed is null or on_failed not in ('wait', 'cancel', 'run') then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = concat('on_failed is ', coalesce(quote_literal(on_failed), 'null'), ' (row ' || row_no || ')'),
+            message = concat('on_failed is ', coalesce(pgbaton._quoted(on_failed), 'null'), ' (row ' || row_no || ')'),
             hint = 'Pass ''wait'' (the default), ''cancel'' or ''run''.';
     end if;
     if on_failed <> 'wait' and coalesce(cardinality(after), 0) + coalesce(cardinality(ordinals), 0) = 0 then

@@ -14,7 +14,7 @@ begin
     if on_duplicate is null or on_duplicate not in ('error', 'skip', 'replace') then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('on_duplicate%s is %s', ' ' || row_no, coalesce(quote_literal(on_duplicate), 'null')),
+            message = format('on_duplicate%s is %s', ' ' || row_no, coalesce(pgbaton._quoted(on_duplicate), 'null')),
             hint = 'Pass ''error'', ''skip'' or ''replace''.';
     end if;
 end;

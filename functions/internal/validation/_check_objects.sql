@@ -15,8 +15,8 @@ begin
             errcode = 'invalid_parameter_value',
             message = case
                 when v_bad = list or jsonb_typeof(v_bad) <> 'object' then format('%s is not an array of objects', name)
-                else format('%s has the unknown field "%s"', name, (
-                    select left(min(k.key), 100) from jsonb_object_keys(v_bad - fields) as k (key)
+                else format('%s has the unknown field %s', name, (
+                    select pgbaton._quoted(min(k.key)) from jsonb_object_keys(v_bad - fields) as k (key)
                 ))
             end,
             hint = format('Pass a JSON array of objects with the fields %s.', array_to_string(fields, ', '));

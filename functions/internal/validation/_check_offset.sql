@@ -19,7 +19,7 @@ begin
     ) then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('%s is %s, which is not a valid offset', name, value),
+            message = format('%s is not a valid offset', name),
             hint = 'Pass an offset of pgbaton.ended_jobs_offset(), or {} for the beginning.';
     end if;
     v_xid := (value ->> 'xid')::bigint;

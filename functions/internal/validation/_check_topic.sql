@@ -10,7 +10,7 @@ begin
     end) then
         raise exception using
             errcode = case when topic is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
-            message = format('topic %s is not valid', coalesce(quote_literal(topic), 'null')),
+            message = format('topic %s is not valid', coalesce(pgbaton._quoted(topic), 'null')),
             hint = case
                 when is_pattern then 'Use words with dots between them, at most 255 bytes; * stands for one word, '
                     '# for any number.'
