@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import reprlib
 from collections.abc import Iterable
+
+from pgbaton._util.text import quoted
 
 PREFIX = "tenant:"
 DEFAULT_TENANT = "default"
@@ -22,6 +23,6 @@ def tag_of(tenant: str) -> str:
     """Raises ValueError for a name that is empty or too long."""
     if not 0 < (size := len(tenant.encode())) <= MAX_BYTES:
         raise ValueError(
-            f"the name {reprlib.repr(tenant)} has {size} bytes: pass one of 1 to {MAX_BYTES}"
+            f"the name {quoted(tenant)} has {size} bytes: pass one of 1 to {MAX_BYTES}"
         )
     return PREFIX + tenant

@@ -19,6 +19,7 @@ from pgbaton._serde.arguments import (
     text,
     wrong_type,
 )
+from pgbaton._util.text import quoted
 from pgbaton.client import AsyncClient
 from pgbaton.errors import UnknownQueue
 from pgbaton.models import ClaimedJob, JobInfo
@@ -132,7 +133,7 @@ class Declaration:
         except UnknownQueue:  # the worker reports it, and waits for the queue
             return _QUEUE_POLL
         except psycopg.Error as error:
-            error.add_note(f"while declaring the schedule {self.name!r}")
+            error.add_note(f"while declaring the schedule {quoted(self.name)}")
             raise
         return wait.total_seconds()
 
@@ -151,9 +152,9 @@ def add_timer(
         del job["on_duplicate"]
     if unsupported := sorted(job.keys() - _JOB_FIELDS):
         raise TypeError(
-            f"the schedule {name!r} cannot use {', '.join(unsupported)}:"
+            f"the schedule {quoted(name)} cannot use {', '.join(unsupported)}:"
             " pass that to using() where you enqueue the task"
         )
     if any(isinstance(timer, Declaration) and timer.name == name for timer in timers):
-        raise ValueError(f"two schedules are named {name!r}: pass Schedule(..., name=...)")
+        raise ValueError(f"two schedules are named {quoted(name)}: pass Schedule(..., name=...)")
     timers.append(Declaration(name, queue, schedule, job, default_zone))

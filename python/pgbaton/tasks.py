@@ -48,6 +48,7 @@ from pgbaton._task_options import (
     check_handler_options,
     checked_job_options,
 )
+from pgbaton._util.text import quoted
 from pgbaton.models import ClaimedJob
 from pgbaton.results import JobHandle, check_token, header_of
 from pgbaton.schedules import Schedule, Schedules, schedules_of
@@ -346,11 +347,14 @@ class Task[**P, R]:
                 not match its annotation.
         """
         if not isinstance(payload, dict):
-            raise BadArguments(f"{self.name} takes an object of arguments, not {payload!r:.200}")
+            raise BadArguments(
+                f"{self.name} takes an object of arguments, not a value of type"
+                f" {type(payload).__name__}"
+            )
         parameters = self._signature.parameters
         if unknown := [name for name in payload if name not in parameters]:
             raise BadArguments(
-                f"{self.name} takes no argument {', '.join(map(repr, unknown))}:"
+                f"{self.name} takes no argument {', '.join(map(quoted, unknown[:5]))}:"
                 f" it knows {', '.join(parameters) or 'none'}; its producer and this worker may"
                 " have different versions of the task"
             )
@@ -621,7 +625,7 @@ def computed_key(
     """
     made = _called(key, names, given)
     if made is not None and (not isinstance(made, KEYS) or isinstance(made, bool)):
-        raise BadArguments(f"{what} is {made!r}: return a string")
+        raise BadArguments(f"{what} is of type {type(made).__name__}: return a string")
     return None if made is None else str(made)
 
 

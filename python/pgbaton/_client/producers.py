@@ -67,6 +67,6 @@ def producer_of(target: Any) -> Any:
     if drivers.is_joined_by("AsyncClient", target):
         return AsyncClient(connection=target)
     raise TypeError(
-        f"a task is enqueued to a client, connection or session, not to {target!r:.100}:"
-        " pass it first, as in send.enqueue(connection, ...)"
+        f"a task is enqueued to a client, connection or session, not to a value of type"
+        f" {type(target).__name__}: pass it first, as in send.enqueue(connection, ...)"
     )

@@ -36,7 +36,6 @@ from pgbaton._runtime.frames import cause_of, location_of, report_of
 from pgbaton._runtime.outline import MAX_OUTLINE, has_group, outline_of
 from pgbaton._runtime.retry_after import RetryAfter, snooze_delay
 from pgbaton._serde.arguments import (
-    Interval,
     argument,
     check_function,
     result_value,
@@ -44,6 +43,7 @@ from pgbaton._serde.arguments import (
 )
 from pgbaton._serde.json_text import JsonText
 from pgbaton._util.safe_log import SafeLog
+from pgbaton._util.text import quoted
 
 log = SafeLog(logging.getLogger("pgbaton.worker"))
 
@@ -143,8 +143,6 @@ class Snooze(Exception):
 
     Raises:
         TypeError, ValueError: it is no delay, or longer than 100 years; or the pause is unknown.
-            Outside a handler, as in a rule, invalid text or too long a duration is only logged,
-            and fails each attempt that uses it.
     """
 
     _pause: Literal["tenant", "queue"] | None = None  # a subclass may have a `pause` of its own
@@ -168,7 +166,7 @@ class Snooze(Exception):
         super().__init__(f"again {'at' if isinstance(delay, datetime) else 'in'} {delay}")
         _check_delay(delay)
         if pause not in (None, "tenant", "queue"):
-            raise ValueError(f'pause is {pause!r:.100}: pass "tenant" or "queue"')
+            raise ValueError(f'pause is {quoted(pause)}: pass "tenant" or "queue"')
         self.delay = delay
         self._pause = pause
         self._message = None if message is None else str(message)
@@ -220,7 +218,7 @@ class Failed:
 
     message: str
     is_permanent: bool = False
-    retry_in: Interval | None = None
+    retry_in: timedelta | None = None
     report: str = ""
     error: BaseException | None = field(default=None, compare=False, repr=False)
     error_type: str | None = None
@@ -228,7 +226,7 @@ class Failed:
     """The handler or a rule asked for the retry, so no job's data is suspected."""
     is_of_members: bool = field(default=False, kw_only=True, compare=False)
     """The members of an exception group decided it, and no rule for the group."""
-    min_retry_in: Interval | None = field(default=None, kw_only=True)
+    min_retry_in: timedelta | None = field(default=None, kw_only=True)
     """Lengthens a shorter backoff."""
     has_returned: bool = field(default=False, kw_only=True)
     """The handler did its work, and only its result is at fault."""
@@ -238,7 +236,7 @@ class Failed:
 class Released:
     """The job is released without using an attempt."""
 
-    run_in: Interval = timedelta(0)
+    run_in: timedelta = timedelta(0)
     pause: Literal["tenant", "queue"] | None = field(default=None, kw_only=True)
     """What else waits for that long."""
     is_immediate: bool = field(default=False, kw_only=True)

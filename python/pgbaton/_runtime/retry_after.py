@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 import re
-import reprlib
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -16,6 +15,7 @@ from pgbaton._runtime import timing
 from pgbaton._runtime.delays import EARLIEST_UNIX_TIME, LONGEST, NUMBER, seconds_of, seconds_until
 from pgbaton._serde.arguments import argument, check_duration, required, wrong_type
 from pgbaton._util.safe_log import SafeLog
+from pgbaton._util.text import quoted
 
 log = SafeLog(logging.getLogger("pgbaton.worker"))
 
@@ -59,10 +59,10 @@ class RetryAfter:
         self.delay = None if default is None else min(default, maximum)
         text = _text_of(header)
         if (seconds := _latest(text)) is None:
-            problem = "missing" if header is None else f"unreadable ({reprlib.repr(text)})"
+            problem = "missing" if header is None else f"unreadable ({quoted(text)})"
             _warn(problem, "the default delay")
         elif seconds > maximum.total_seconds():
-            _warn(f"too far ahead ({reprlib.repr(text)})", f"the maximum of {maximum}")
+            _warn(f"too far ahead ({quoted(text)})", f"the maximum of {maximum}")
             self.delay = maximum
         else:  # rounded, so that the server can treat the jobs of a list together
             self.delay = min(timedelta(seconds=ceil(max(0, seconds))), maximum)

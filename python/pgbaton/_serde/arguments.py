@@ -11,7 +11,6 @@ from __future__ import annotations
 import json
 import operator
 import re
-import reprlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime, timedelta
@@ -21,6 +20,7 @@ from uuid import UUID
 
 from pgbaton import _tenants
 from pgbaton._serde.json_text import JsonText, write
+from pgbaton._util.text import quoted
 
 # Public, so no type statements: programs may inspect them at run time.
 Json = Any
@@ -183,7 +183,7 @@ def integer(value: int | None) -> str | None:
 
 
 def wrong_type(value: object, wanted: str, way: str) -> TypeError:
-    return TypeError(f"{reprlib.repr(value)} is not {wanted}: pass {way}")
+    return TypeError(f"{quoted(value)} is not {wanted}: pass {way}")
 
 
 def required(value: Any, wanted: str, way: str) -> Any:
@@ -234,18 +234,29 @@ def instant(value: datetime | None) -> Argument:
     if not isinstance(value, datetime):
         raise wrong_type(value, "an instant", "an aware datetime, as datetime.now(UTC) is")
     if value.utcoffset() is None:
-        raise ValueError(f"{value!r} has no time zone: pass an aware datetime")
+        raise ValueError("the datetime has no time zone: pass an aware datetime")
     return value.isoformat()
 
 
-# PostgreSQL reads "1,5h" as a day and 5 hours, ",5h" as 5 hours, "1h30" as an hour and 30 seconds.
-_MISREAD_INTERVAL = re.compile(r"(^|\d),\d|\d ?h ?\d+\s*$", re.IGNORECASE)
+# PostgreSQL reads "14" as seconds, "1h30" as an hour and 30 seconds, "10 000 hours" as ten days,
+# "1:30" as 90 minutes and "3M" as three minutes.
+_CLOCK = re.compile(r"\d++:\d\d:\d\d(\.\d+)?(?![\d:.])|\A\s*[+-]?0+\s*\Z")
+_AMBIGUOUS = re.compile(r"[\d.](?![\d.]|\s*[a-zA-Z])|\A\s*,|\A[^P]*\d\s*M\b")
+MAX_DURATION_LENGTH = 100
 
 
 def interval(value: Interval | None) -> str | None:
-    """A timedelta in seconds, since a day of an interval has 23 or 25 hours twice a year."""
-    if isinstance(value, str) and _MISREAD_INTERVAL.search(value):
-        raise ValueError(f"the duration {value!r} is ambiguous: write it as '1.5h' or '1h 30min'")
+    """A timedelta in seconds, since a day of an interval has 23 or 25 hours twice a year.
+
+    In text, each number needs a unit, except for zero and a time such as 01:30:00.
+    """
+    if isinstance(value, str) and (
+        len(value) > MAX_DURATION_LENGTH or _AMBIGUOUS.search(_CLOCK.sub("", value))
+    ):
+        raise ValueError(
+            f"the duration {quoted(value)} is ambiguous: give each number a unit,"
+            " as in '14 days', '1.5h' or '1h 30min'"
+        )
     if value is None or isinstance(value, str):
         return text(value)
     check_duration(value, "text as '90 seconds'")
@@ -311,9 +322,7 @@ def with_tenant(tags: Iterable[str] | None, tenant: Name | None) -> Iterable[str
         own = _tenants.tag_of(str(name_text(tenant)))
         for tag in given:
             if isinstance(tag, str) and tag.startswith(_tenants.PREFIX) and tag != own:
-                raise ValueError(
-                    f"{reprlib.repr(tenant)} contradicts the tag {reprlib.repr(tag)}: pass only one"
-                )
+                raise ValueError(f"it contradicts the tag {quoted(tag)}: pass only one")
     return [*given, own]
 
 
@@ -477,7 +486,7 @@ _IN_A_JOB: Mapping[str, Any] = {
 def checked_iterable(values: Iterable[Any]) -> Iterable[Any]:
     """Rejects a single string where an iterable of strings is expected."""
     if isinstance(values, str | bytes | Mapping):
-        raise TypeError(f"{reprlib.repr(values)} is one value: pass a list")
+        raise TypeError(f"a {type(values).__name__} is one value: pass a list")
     if not isinstance(values, Iterable):
         raise wrong_type(values, "a list", "a list")
     return values
@@ -490,7 +499,7 @@ def checked_ids(values: Iterable[int]) -> Iterable[int]:
 
 def _storable(value: str) -> str:
     if "\0" in value:
-        raise ValueError(f"{value!r} holds a NUL character, which PostgreSQL cannot store")
+        raise ValueError("a text holds a NUL character, which PostgreSQL cannot store")
     if not value.isascii():
         value.encode()  # half of a surrogate pair is a UnicodeEncodeError, a ValueError
     return value
@@ -534,7 +543,9 @@ def check_options(options: Mapping[str, Any]) -> None:
     """Validates job options before any job is enqueued."""
     for name, value in options.items():
         if name not in _OPTIONS:
-            raise TypeError(f"there is no option {name!r}: pass some of {', '.join(_OPTIONS)}")
+            raise TypeError(
+                f"there is no option {quoted(name)}: pass some of {', '.join(_OPTIONS)}"
+            )
         _OPTIONS[name](value)
 
 

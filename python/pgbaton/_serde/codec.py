@@ -14,8 +14,10 @@ from uuid import UUID
 from pgbaton._serde import digits, pydantic_models
 from pgbaton._serde.annotations import custom_classes_in, has_decimal
 from pgbaton._serde.arguments import DEFAULT, Json, NewJob, checked_iterable, json_value
+from pgbaton._serde.decoder_errors import without_input
 from pgbaton._serde.json_text import JsonText, write
 from pgbaton._serde.subclasses import base_of, check_constructor, converted, own_attributes
+from pgbaton._util.text import quoted
 
 type Encode = Callable[[Any], Json]
 """Converts a payload or result to a JSON value."""
@@ -111,6 +113,14 @@ class Codec:
         Raises:
             ValueError: the value does not match the annotation; the message says where.
         """
+        try:
+            return self._decode(value, hint)
+        except ValueError as error:
+            if (brief := without_input(error)) is not error:
+                raise brief from brief.__cause__
+            raise
+
+    def _decode(self, value: Json, hint: Any) -> Any:
         import msgspec
 
         try:
@@ -120,8 +130,6 @@ class Codec:
                     hint, dec_hook=self._decode_other, float_hook=partial(digits.parse_float, kept)
                 ).decode(text)
             return msgspec.convert(value, hint, str_keys=True, dec_hook=self._decode_other)
-        except msgspec.ValidationError as error:
-            raise ValueError(str(error)) from error.__cause__
         except TypeError:
             if not pydantic_models.has_model(hint):
                 raise
@@ -240,7 +248,7 @@ def fields_of(kind: Any) -> list[str]:
 def check_coder(name: str, function: object) -> None:
     """Rejects an invalid encoder or decoder before its first use."""
     if function is not None and not callable(function):
-        raise TypeError(f"{name} is {function!r:.100}: pass a function of one argument")
+        raise TypeError(f"{name} is {quoted(function)}: pass a function of one argument")
 
 
 class Encoder:

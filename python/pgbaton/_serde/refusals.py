@@ -5,13 +5,12 @@ The texts give paths and types but no values, since errors reach logs and argume
 
 from __future__ import annotations
 
-import json
-import reprlib
 from collections.abc import Mapping
 from typing import Any
 
 from pgbaton._serde.arguments import json_value
 from pgbaton._serde.codec import Codec, fields_of, is_same
+from pgbaton._util.text import MAX_QUOTED, quoted
 
 MAX_DEPTH = 50
 """Ends the search in a value that contains itself."""
@@ -47,18 +46,6 @@ def unencodable_path(codec: Codec, value: Any) -> str:
     return path
 
 
-def without_input(error: ValueError) -> ValueError:
-    """pydantic's errors quote what they have validated, which may be a whole model."""
-    source: Any = error if hasattr(error, "errors") else error.__cause__
-    if not type(source).__module__.startswith("pydantic") or not hasattr(source, "errors"):
-        return error
-    problems = "; ".join(
-        f"{'.'.join(map(str, [source.title, *one['loc']]))}: {one['msg']}"
-        for one in source.errors()
-    )
-    return ValueError(str(error).replace(str(source), problems))
-
-
 def _can_encode(codec: Codec, value: Any) -> bool:
     try:
         json_value(codec.encode(value))
@@ -77,6 +64,6 @@ def _parts(value: Any) -> dict[str, Any]:
 
 
 def _step(key: Any) -> str:
-    if isinstance(key, str):
-        return f".{key}" if key.isidentifier() else f"[{json.dumps(key)}]"
-    return f"[{reprlib.repr(key)}]"
+    if isinstance(key, str) and key.isidentifier() and len(key) <= MAX_QUOTED:
+        return f".{key}"
+    return f"[{quoted(key)}]"

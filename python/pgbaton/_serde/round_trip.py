@@ -29,7 +29,7 @@ from zoneinfo import ZoneInfo
 from pgbaton._serde import pydantic_models
 from pgbaton._serde.arguments import Json, json_value
 from pgbaton._serde.codec import Codec, fields_of, is_same
-from pgbaton._serde.refusals import difference, unencodable_path, without_input
+from pgbaton._serde.refusals import difference, unencodable_path
 
 HEADER = "pgbaton-arguments"
 CORRECTED = "pgbaton-corrected"
@@ -66,12 +66,7 @@ def _compared(codec: Codec, value: Any, hint: Any) -> tuple[Json, Any]:
             raise
         kind = TypeError if isinstance(error, TypeError) else ValueError
         raise kind(f"{error} - at `{path}`") from error
-    try:
-        decoded = codec.decode(encoded, hint)
-    except ValueError as error:
-        if (brief := without_input(error)) is error:
-            raise
-        raise brief from None
+    decoded = codec.decode(encoded, hint)
     if not is_same(value, decoded):
         raise ValueError(difference(value, decoded))
     return encoded, decoded

@@ -13,6 +13,7 @@ from typing import Any
 import psycopg
 
 MAX_QUOTED = 60
+_HAS_PASSWORD = re.compile(r"://[^/:]*:.*@|password\s*=", re.IGNORECASE | re.DOTALL)
 
 
 def quoted(value: object) -> str:
@@ -21,9 +22,9 @@ def quoted(value: object) -> str:
     Payloads, tasks' arguments and DSNs hold secrets: give their path and type instead.
     """
     if isinstance(value, str):
-        if len(value) > MAX_QUOTED:
-            return f"{value[:MAX_QUOTED]!r}... ({len(value)} characters)"
-        return str.__repr__(value)
+        if _HAS_PASSWORD.search(value, endpos=2000):  # a DSN in the wrong place
+            return "a text with a password"
+        return repr(str.__str__(value)[:MAX_QUOTED] + ("…" if len(value) > MAX_QUOTED else ""))
     if value is None or isinstance(value, float) or (isinstance(value, int) and abs(value) < 2**64):
         return repr(value)
     return f"a value of type {type(value).__name__}"

@@ -33,6 +33,7 @@ from pgbaton._task_options import (
     check_handler_options,
     checked_job_options,
 )
+from pgbaton._util.text import quoted
 from pgbaton.schedules import Schedules, schedules_of
 from pgbaton.tasks import computed_headers, computed_key, names_for, scoped, signature_of
 from pgbaton.worker import check_process
@@ -224,7 +225,7 @@ def _result_ids(given: Iterable[Any]) -> tuple[int | str, ...]:
 
 def _job_id(result_id: int | str) -> int:
     if isinstance(result_id, str) and not JOB_ID.fullmatch(result_id):
-        raise ValueError(f"after: {result_id!r:.100} is not the id of a task of this backend")
+        raise ValueError(f"after: {quoted(result_id)} is not the id of a task of this backend")
     return int(result_id)
 
 

@@ -40,6 +40,7 @@ from pgbaton._runtime.outcomes import Fail, Failed, Snooze, of_error
 from pgbaton._serde.arguments import DEADLINE, NewJob, checked_iterable, result_value
 from pgbaton._task_options import HANDLER_DEFAULTS
 from pgbaton._util.safe_log import SafeLog
+from pgbaton._util.text import quoted
 from pgbaton.django._connections import client, migrate_command, problem_of, savepoint
 from pgbaton.django._options import (
     DECLARED,
@@ -290,7 +291,7 @@ def _check_names(options: Iterable[str], without: Sequence[str]) -> None:
     known = [one.name for one in fields(TaskFields) if one.name not in ("func", *without)]
     for name in options:
         if name not in known:
-            raise TypeError(f"there is no option {name!r}: pass some of {', '.join(known)}")
+            raise TypeError(f"there is no option {quoted(name)}: pass some of {', '.join(known)}")
 
 
 class PgbatonBackend(BaseTaskBackend):
@@ -359,7 +360,7 @@ class PgbatonBackend(BaseTaskBackend):
         try:
             task = self._task(job.job_type)
         except (ImportError, Fail) as error:
-            raise TaskResultDoesNotExist(f"{result_id}: {error}") from error
+            raise TaskResultDoesNotExist(f"{quoted(result_id)}: {error}") from error
         history, finished_at = history_of(attempts), job.finished_at
         if job.state is JobState.FAILED and attempts:
             finished_at = finished_at or attempts[-1].ended_at
@@ -474,7 +475,7 @@ class PgbatonBackend(BaseTaskBackend):
     def _running(self, job: ClaimedJob) -> TaskResult[..., Any]:
         task = self._task(job.job_type)
         if not is_call(job.payload):
-            raise Fail(f"the payload of a task has args and kwargs: {job.payload!r:.200}")
+            raise Fail("the payload of a task must be an object with args and kwargs")
         worker_id = job.worker_id if isinstance(job, RunningJob) else ""
         current = JobAttempt(job.attempt, "running", job.claimed_at, None, worker_id, None, None)
         history = history_of([*self._earlier_attempts(job), current])

@@ -9,6 +9,8 @@ from datetime import UTC, datetime
 from difflib import get_close_matches
 from typing import Literal
 
+from pgbaton._util.text import quoted
+
 type Use = Literal["read", "readStream", "write", "writeStream"]
 
 BOTH_READS: tuple[Use, ...] = ("read", "readStream")
@@ -103,7 +105,7 @@ def number(options: Mapping[str, str], name: str, default: int) -> int:
     except ValueError:
         found = 0
     if found < 1:
-        raise ValueError(f"option {name} is {given}: pass a whole number of at least 1")
+        raise ValueError(f"option {name} is {quoted(given)}: pass a whole number of at least 1")
     return found
 
 
@@ -111,7 +113,7 @@ def one_of(options: Mapping[str, str], name: str, values: tuple[str, ...]) -> st
     """Parses one of the given choices; the first is the default."""
     given = options.get(name.lower(), values[0])
     if given not in values:
-        raise ValueError(f"option {name} is {given}: pass {', '.join(values)}")
+        raise ValueError(f"option {name} is {quoted(given)}: pass {', '.join(values)}")
     return given
 
 
@@ -133,7 +135,7 @@ def names(options: Mapping[str, str], name: str) -> list[str] | None:
     try:
         found = json.loads(given) if given.startswith("[") else given.split(",")
     except ValueError:
-        raise ValueError(f'option {name} is "{given}", which is not a JSON array') from None
+        raise ValueError(f"option {name} is {quoted(given)}, which is not a JSON array") from None
     found = [str(entry).strip() for entry in found]
     if not all(found):
         raise ValueError(f'option {name} is "{given}": pass comma-separated names')

@@ -31,6 +31,7 @@ from pyspark.sql.types import (
 from pgbaton import _tenants
 from pgbaton._serde.arguments import argument, instant
 from pgbaton._util.safe_log import SafeLog
+from pgbaton._util.text import quoted
 from pgbaton.spark._compat import split_sort_order
 
 type ColumnOrName = Column | str
@@ -311,7 +312,7 @@ def _tags(df: DataFrame, tags: Sequence[str] | ColumnOrName) -> Column:
 def _with_tenant(df: DataFrame, wanted: Wanted, tags: Column | None) -> Column:
     """The tags with that of the row's tenant, unless it is null. The server checks the names."""
     if not isinstance(wanted.tenant, str | Column):
-        raise ValueError(f"tenant is {wanted.tenant!r:.100}: pass one Column or its name")
+        raise ValueError(f"tenant is {quoted(wanted.tenant)}: pass one Column or its name")
     [name] = _texts(df, wanted, "tenant")
     tag = F.concat(F.lit(_tenants.PREFIX), name.cast("binary").cast("string"))  # without collation
     own = F.array_compact(F.array(tag))
@@ -356,7 +357,7 @@ def _column(df: DataFrame, column: ColumnOrName) -> Column:
     if isinstance(column, Column):
         return column
     if not isinstance(column, str):
-        raise ValueError(f"{column!r} is not a column: pass a Column or its name")
+        raise ValueError(f"{quoted(column)} is not a column: pass a Column or its name")
     if column in df.columns:
         return _named(column)
     # Checked here, because Spark logs a long error for a column that it cannot find.

@@ -71,7 +71,9 @@ class Target:
 def target_of(to: Any) -> Target:
     client = producer_of(to)
     if not isinstance(client, Client | AsyncClient):
-        raise TypeError(f"pass a client, connection or session, not {to!r:.100}")
+        raise TypeError(
+            f"pass a client, connection or session, not a value of type {type(to).__name__}"
+        )
     return Target(client)
 
 

@@ -105,7 +105,7 @@ def test_the_options_of_a_worker_are_those_of_a_task():
     [
         ({"retries": 3}, "there is no option 'retries'"),
         ({"retry_delay": 5}, "retry_delay: 5 is not a duration"),
-        ({"after": "17"}, "after: '17' is one value"),
+        ({"after": "17"}, "after: a str is one value"),
         ({"after": [object()]}, "pass result.id"),
         ({"headers": lambda user: {}}, "the headers of add is made of"),
     ],

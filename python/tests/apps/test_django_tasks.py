@@ -477,7 +477,7 @@ def test_a_string_is_refused_as_a_list_of_tags(site: str) -> None:
     from pgbaton.django.tasks import task
 
     for wrong in (lambda: remind.using(tags="ab"), lambda: task(tags="ab")(remind.func)):
-        with pytest.raises(TypeError, match="'ab' is one value: pass a list"):
+        with pytest.raises(TypeError, match="a str is one value: pass a list"):
             wrong()
 
 

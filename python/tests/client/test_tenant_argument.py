@@ -97,7 +97,7 @@ def test_a_task_computes_its_tenant():
     assert send.using(tenant="b").job(tenant="a")["tags"] == ["tenant:b"]
     assert send.using(tags=["x"]).job()["tags"] == ["x", "tenant:7"]
     assert "tags" not in send.job(None)
-    with pytest.raises(BadArguments, match=r"the tenant of send is 1\.5"):
+    with pytest.raises(BadArguments, match=r"the tenant of send is of type float"):
         send.job(1.5)
     with pytest.raises(TypeError, match=r"the tenant of send is made of \['shop'\]"):
         send.using(tenant=lambda shop: shop)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import reprlib
 from collections.abc import Callable, Iterator
 from datetime import UTC, date, datetime, time, timedelta
 from enum import Enum
@@ -149,11 +148,11 @@ def test_a_wrong_type_is_named_and_nothing_is_sent(name: str, wrong_one: str) ->
 
 
 def says_what_to_do(message: str, wrong: object) -> bool:
-    """It shows the value, or the part of it that is wrong, and what is wanted."""
+    """It shows the value or its type, or those of its wrong part, and what is wanted."""
     if "JSON" in message:
         return True
-    *_, part = parts_of(wrong)
-    return any(reprlib.repr(p) in message for p in (wrong, part)) and ": pass " in message
+    shown = [form for p in parts_of(wrong) for form in (repr(p), f" {type(p).__name__} ")]
+    return any(form in message for form in shown) and ": pass " in message
 
 
 def parts_of(value: object) -> Iterator[object]:
@@ -293,7 +292,7 @@ def test_a_stream_refuses_a_string_in_place_of_a_list(name: str) -> None:
             async for _ in client.stream_jobs("w", **{name: "ab"}):  # type: ignore[arg-type]
                 pass
 
-    with pytest.raises(TypeError, match="'ab' is one value: pass a list"):
+    with pytest.raises(TypeError, match="a str is one value: pass a list"):
         asyncio.run(consume())
 
 
@@ -376,5 +375,5 @@ def test_sync_and_async_pools_are_not_interchangeable() -> None:
 
 @pytest.mark.parametrize("kind", [Client, AsyncClient])
 def test_a_connection_is_refused_as_a_dsn(kind: type[Client | AsyncClient]) -> None:
-    with pytest.raises(TypeError, match=r"<object objec.*> is not a string: pass a str"):
+    with pytest.raises(TypeError, match=r"type object is not a string: pass a str"):
         kind(object())  # type: ignore[arg-type]

@@ -234,9 +234,9 @@ def test_bad_options_are_named(spark: SparkSession, dsn: str, queues: None) -> N
     finished = schema_of(FINISHED)
     for message, options in (
         ('option "dsn" is missing', {}),
-        ("option jobs is dead: pass finished, live, all", {"dsn": dsn, "jobs": "dead"}),
-        ("option partitions is two: pass a whole number", {"dsn": dsn, "partitions": "two"}),
-        ("option partitions is 0", {"dsn": dsn, "partitions": "0"}),
+        ("option jobs is 'dead': pass finished, live, all", {"dsn": dsn, "jobs": "dead"}),
+        ("option partitions is 'two': pass a whole number", {"dsn": dsn, "partitions": "two"}),
+        ("option partitions is '0'", {"dsn": dsn, "partitions": "0"}),
         ('no option "quue" for read: did you mean "queue"', {"dsn": dsn, "quue": "mail"}),
         (
             'no option "zzz" for read: the options are dsn, password, dsn_read, queue',
@@ -247,7 +247,7 @@ def test_bad_options_are_named(spark: SparkSession, dsn: str, queues: None) -> N
         ("option since is", {"dsn": dsn, "since": "yesterday"}),
         ("option ids is", {"dsn": dsn, "ids": "1,x"}),
         ("option state is", {"dsn": dsn, "state": "failed,"}),
-        ('option ids is "\\[1", which is not a JSON array', {"dsn": dsn, "ids": "[1"}),
+        ("option ids is '\\[1', which is not a JSON array", {"dsn": dsn, "ids": "[1"}),
         ("either the option columns or a schema", {"dsn": dsn, "columns": "id"}),
     ):
         with pytest.raises(ValueError, match=message):

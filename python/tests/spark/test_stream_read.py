@@ -198,11 +198,11 @@ def test_bad_options_are_named(dsn: str, spark: SparkSession) -> None:
     for message, options in (
         ('option "dsn" is missing', {}),
         (
-            "option startingOffsets is now: pass earliest, latest",
+            "option startingOffsets is 'now': pass earliest, latest",
             {"dsn": dsn, "startingOffsets": "now"},
         ),
         ("partitions is 0", {"dsn": dsn, "partitions": "0"}),
-        ("option maxJobsPerTrigger is 0", {"dsn": dsn, "maxJobsPerTrigger": "0"}),
+        ("option maxJobsPerTrigger is '0'", {"dsn": dsn, "maxJobsPerTrigger": "0"}),
         (
             'there is no option "jobs" for readStream: it applies to read',
             {"dsn": dsn, "jobs": "all"},

@@ -2,21 +2,18 @@
 
 import copy
 import pickle
-import random
 from contextvars import copy_context
 from datetime import UTC, datetime, timedelta, timezone
 from email.utils import format_datetime
 
-import psycopg
 import pytest
 from process_handlers import in_chunks
 from workers import running, wait_until
 
 from pgbaton import Retry, Snooze, Worker
-from pgbaton._runtime.delays import DAY, LONGEST, UNITS, seconds_of
+from pgbaton._runtime.delays import seconds_of
 from pgbaton._runtime.outcomes import CURRENT_JOB, of_error
 from pgbaton._runtime.reporting.snoozes import ImmediateSnoozes
-from pgbaton._serde.arguments import _MISREAD_INTERVAL
 from pgbaton.testing import run_jobs
 
 HOUR = timedelta(hours=1)
@@ -26,12 +23,12 @@ PASSED = [
     timedelta(seconds=-0.2),
     timedelta.min,
     "-1",
-    "5 minutes ago",
+    "-5 minutes",
     datetime(2020, 1, 1, tzinfo=UTC),
     "Thu, 01 Jan 1970 00:00:00 GMT",
 ]
-ZERO = [timedelta(0), "0", "0 seconds", "00:00:00", "PT0S"]
-CHUNK = [timedelta(0), "0 seconds", "0s", "00:00:00", "PT0S", timedelta(microseconds=1), "5 ms"]
+ZERO = [timedelta(0), "0", "0 seconds"]
+CHUNK = [timedelta(0), "0 seconds", "0s", timedelta(microseconds=1), "5 ms"]
 POINTS = {
     "datetime": lambda at: at.astimezone(timezone(-5 * HOUR)),
     "HTTP date": lambda at: format_datetime(at, usegmt=True),
@@ -70,12 +67,27 @@ def test_the_snooze_of_a_chunk_stays_quick_and_starts_the_count_again(delay):
 
 def test_a_retry_is_immediate_only_for_zero():
     assert {of_error(Retry(after=delay)).retry_in for delay in PASSED} == {FLOOR}
-    assert [of_error(Retry(after=delay)).retry_in for delay in ZERO] == ZERO
+    assert [of_error(Retry(after=delay)).retry_in for delay in ZERO] == [timedelta(0)] * 3
 
 
-@pytest.mark.parametrize("delay", [timedelta(milliseconds=10), HOUR, "120", " 120 ", "1 month"])
-def test_a_duration_is_sent_as_it_is(delay):
-    assert of_error(Snooze(delay)).run_in == of_error(Retry(after=delay)).retry_in == delay
+@pytest.mark.parametrize(
+    ("delay", "seconds"),
+    [
+        (QUICK, 0.01),
+        (HOUR, 3600),
+        ("120", 120),
+        (" 120 ", 120),
+        ("90 seconds", 90),
+        ("250ms", 0.25),
+        ("1.5h", 5400),
+        ("1h 30min", 5400),
+        ("6m0s", 360),
+        ("1 week 2 days", 777_600),
+    ],
+)
+def test_a_duration_keeps_its_length(delay, seconds):
+    waits = {of_error(Snooze(delay)).run_in, of_error(Retry(after=delay)).retry_in}
+    assert waits == {timedelta(seconds=seconds)}
 
 
 @pytest.mark.parametrize("form", POINTS)
@@ -99,9 +111,12 @@ def test_a_point_in_time_becomes_the_time_until_then(form):
         (datetime(2030, 1, 1), ValueError, "has no time zone"),
         (timedelta.max, ValueError, "at most 100 years"),
         (datetime.max.replace(tzinfo=UTC), ValueError, "at most 100 years"),
-        ("9" * 400, ValueError, "at most 100 years"),
-        ("101 years", ValueError, "at most 100 years"),
-        ("1,5h", ValueError, "ambiguous"),
+        ("9" * 400 + " s", ValueError, "at most 100 years"),
+        ("5300 weeks", ValueError, "at most 100 years"),
+        *[
+            (text, ValueError, "is not a delay: pass ")
+            for text in ("1,5h", "1h30", "10 000 hours", "1:30", "3M", "1 month", "9" * 400)
+        ],
         *[
             (text, ValueError, "is not a delay: pass ")
             for text in ("", "a while", "NaN", "infinity", "120, 120", "5 moons", "2030-01-01", "P")
@@ -125,7 +140,7 @@ def test_a_snooze_needs_a_delay():
     "delay", [120, b"120", "1,5h", "a while", None, datetime(2030, 1, 1)], ids=str
 )
 def test_a_bad_delay_is_refused_outside_a_handler_too(delay):
-    with pytest.raises((TypeError, ValueError), match=r"is not a|ambiguous|no time zone"):
+    with pytest.raises((TypeError, ValueError), match=r"is not a|no time zone"):
         Snooze(delay)
 
 
@@ -139,60 +154,6 @@ def test_a_snooze_can_be_copied_to_another_process():
     snooze = Snooze(HOUR, pause="queue")
     for other in (pickle.loads(pickle.dumps(snooze)), copy.deepcopy(snooze)):  # noqa: S301
         assert (str(other), of_error(other)) == (str(snooze), of_error(snooze))
-
-
-def test_text_is_read_as_the_server_reads_it(dsn):
-    chance = random.Random(1)  # noqa: S311
-    parts = ["1", "90", "1.5", ".5", "-2", "+3", "1:30", "1:30.5", "0:00:07", "1:75", "1-2", "1-13"]
-    parts += [f"2{space}{unit}" for unit in UNITS for space in ("", " ")]
-    parts += ["-1 day", "- 1 hour", "3 Milliseconds", "2 fortnights"]
-    texts = [*parts, "@ 1 minute", "1 day, 2:00:00", "3 4:05:06", "1 2 hours", "1h30m", "1 day ago"]
-    texts += ["PT5M", "P1W", "P1Y2M3DT4H5M6.5S", "P0001-02-03T04:05:06", "P00010203T040506"]
-    alone = len(texts)
-    texts += [" ".join(chance.sample(parts, chance.choice((2, 3)))) for _ in range(500)]
-    compared = """
-        select extract(epoch from i) - 5.25 * 86400 * extract(year from i)
-        from cast(%s::text as interval) as i
-    """
-    with psycopg.connect(dsn, autocommit=True) as conn:
-        for number, text in enumerate(texts):
-            try:
-                expected = float(conn.execute(compared, [text]).fetchone()[0])
-            except psycopg.DataError:
-                if number >= alone:  # the server still refuses some odd combinations itself
-                    continue
-                expected = None
-            if expected is None or expected > LONGEST:
-                with pytest.raises(ValueError, match=r"delay|ambiguous"):
-                    seconds_of(text)
-            elif not text.endswith(("h 1", "h 90")):  # refused as ambiguous
-                assert seconds_of(text) == pytest.approx(expected), text
-
-
-def test_no_text_that_the_server_accepts_is_refused(dsn):
-    chance = random.Random(1)  # noqa: S311
-    pieces = ["1", "30", "2.", ".5", "1:30", "1:", "1-2", "s", "min", "h", "day", *"   ,;@+-./('_"]
-    iso = ["1", "30", "0001", "1.5", "040506", *"TT-:YMWDHS"]
-    texts = ['"30"', "30;", "(5 min)", "1 hour; 5 min", "PT1:30:00", "P0001-02", "PT1e2S", "PT"]
-    texts += ["".join(chance.choices(pieces, k=chance.randint(2, 5))) for _ in range(3000)]
-    texts += ["P" + "".join(chance.choices(iso, k=chance.randint(1, 5))) for _ in range(1000)]
-    is_delay = """
-        create function pg_temp.is_delay(given text) returns boolean language plpgsql as $$
-        begin
-            return given::interval between '0' and '30 years';
-        exception when data_exception then
-            return false;
-        end $$
-    """
-    with psycopg.connect(dsn) as conn:
-        conn.execute(is_delay)
-        query = "select t from unnest(%s::text[]) as t where pg_temp.is_delay(t)"
-        accepted = [text for (text,) in conn.execute(query, [texts])]
-    assert accepted[:5] == texts[:5]
-    for text in accepted:
-        if not _MISREAD_INTERVAL.search(text):
-            assert seconds_of(text) >= 0, text
-    assert [seconds_of(text) for text in texts[:8]] == [30, 30, 300, 3900, 5400, 420 * DAY, 100, 0]
 
 
 @pytest.mark.slow

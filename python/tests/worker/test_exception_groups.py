@@ -51,7 +51,7 @@ def test_a_snooze_hides_no_error_but_its_delay_holds():
 
 def test_an_error_keeps_its_backoff_beside_a_delay_of_zero():
     assert meaning(KeyError(), Snooze("0"), Retry(after="0"))[2] is None
-    assert meaning(Retry(after="0"))[2] == "0"
+    assert meaning(Retry(after="0"))[2] == timedelta(0)
 
 
 def test_snoozes_give_the_longest_delay_and_the_widest_pause():

@@ -163,26 +163,6 @@ def test_snooze_costs_no_attempt(client: Client, worker: Worker) -> None:
     assert job.run_at - job.claimed_at > timedelta(minutes=59)
 
 
-OVERFLOWING = "3000000000 months -250000000 years 1 hour"
-"""It adds up to an hour, but the server cannot read it."""
-
-
-@pytest.mark.parametrize(
-    ("error", "says"),
-    [
-        (pgbaton.Snooze(OVERFLOWING), "its delay could not be stored: "),
-        (pgbaton.Retry("closed", after=OVERFLOWING), "closed (its delay could not be stored: "),
-    ],
-)
-@pytest.mark.parametrize("is_async", [False, True])
-def test_an_invalid_delay_fails_only_the_attempt(
-    client: Client, worker: Worker, error: Exception, says: str, is_async: bool
-) -> None:
-    job = ended(client, worker, raises(error), is_async)
-    assert job.retry_count == 1
-    assert (job.error_message or "").startswith(says)
-
-
 def test_a_number_is_refused_as_a_delay() -> None:
     for wrong in (lambda: pgbaton.Snooze(5), lambda: pgbaton.Retry(after=5)):  # type: ignore[arg-type]
         with pytest.raises(TypeError, match="5 is not a duration"):

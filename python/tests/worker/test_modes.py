@@ -60,7 +60,7 @@ class Script:
             case "snooze":
                 raise Snooze(HOUR)
             case "bad delay":
-                raise Snooze("3000000000 months -250000000 years 1 hour")  # the server refuses it
+                raise Snooze("a while")
             case "complete itself":
                 self.client.complete_job(job.id, lease_token=job.lease_token)
                 return

@@ -123,7 +123,7 @@ class Excluding(Model):
     [
         (Request(SECRET, {"invoice": {"due": date(2030, 1, 1)}}), "`$.body.invoice.due`"),
         (Request(SECRET, [SECRET, (SECRET,)]), "tuple would come back as list - at `$.body[1]`"),
-        (Request(SECRET, {"a b": {1: SECRET}}), 'another - at `$.body["a b"]`'),
+        (Request(SECRET, {"a b": {1: SECRET}}), "another - at `$.body['a b']`"),
         (Request(SECRET, [SECRET, object()]), "add it to the codec - at `$.body[1]`"),
         (Request(SECRET, {"rate": float("nan")}), "`$.body.rate`"),
         (Request(SECRET, [SECRET + "\0"]), "`$.body[0]`"),

@@ -124,7 +124,7 @@ def test_a_task_joins_the_callers_async_transaction(dsn: str, client: Client) ->
 def test_an_invalid_connection_is_refused_with_advice() -> None:
     with pytest.raises(TypeError, match=r"pass it first, as in send\.enqueue\(connection"):
         send_letter.enqueue(uuid4(), uuid4())  # type: ignore[call-overload]
-    with pytest.raises(TypeError, match="to a client, connection or session, not to 17: pass it"):
+    with pytest.raises(TypeError, match="type int: pass it"):
         send_letter.enqueue(17)  # type: ignore[call-overload]
 
 
@@ -167,7 +167,7 @@ def test_task_keys_reach_the_job(client: Client) -> None:
     assert all_of_them.using(singleton_key="mine").job(1)["singleton_key"] == "mine"
     assert by_id.job(uuid)["singleton_key"] == str(uuid)
     assert "singleton_key" not in none.job(1)
-    with pytest.raises(BadArguments, match=r"the key of odd is 1\.5: return a string"):
+    with pytest.raises(BadArguments, match=r"the key of odd is of type float: return a string"):
         odd.job(1)
     with pytest.raises(TypeError, match=r"made of \['m'\]"):
         task("mail", key=lambda m: m)(lambda n: None)
@@ -182,7 +182,7 @@ def test_a_task_runs_under_an_earlier_name(client: Client, worker: Worker) -> No
 
 
 BAD = {
-    "no object": ([1], "takes an object of arguments, not [1]"),
+    "no object": ([1], "takes an object of arguments, not a value of type list"),
     "nothing": ({}, "lacks the argument 'to'"),
     "unknown": ({"to": str(UUID(int=1)), "cc": 1}, "takes no argument 'cc': it knows to, copies"),
     "type": ({"to": str(UUID(int=1)), "copies": "2"}, "'copies' of letter: Expected `int`, got"),

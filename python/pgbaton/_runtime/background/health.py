@@ -8,6 +8,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import NamedTuple
 
 from pgbaton._runtime import timing
+from pgbaton._util.text import quoted
 
 
 class Health(NamedTuple):
@@ -54,7 +55,7 @@ async def answering(
 def parts_of(address: str) -> tuple[str | None, int]:
     host, colon, port = address.rpartition(":")
     if not colon or not port.isdecimal() or int(port) > 65535:
-        raise ValueError(f"health is {address!r}: pass host:port, or :port for all addresses")
+        raise ValueError(f"health is {quoted(address)}: pass host:port, or :port for all addresses")
     return host.strip("[]") or None, int(port)
 
 

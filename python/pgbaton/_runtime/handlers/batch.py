@@ -174,8 +174,8 @@ class Batch:
             return
         if not isinstance(returned, Mapping) or not returned.keys() <= by_id.keys():
             error = TypeError(
-                f"a batch handler returned {returned!r:.100}: return None, or a dict of results"
-                " and exceptions by the ids of its jobs"
+                f"a batch handler returned an unfit {type(returned).__name__}: return None,"
+                " or a dict of results and exceptions by the ids of its jobs"
             )
             refuse_result(error)
         for job_id, value in returned.items():

@@ -13,6 +13,7 @@ from pgbaton._runtime.frames import is_raised_by_us
 from pgbaton._runtime.jobs.run import Handler, RunningJob
 from pgbaton._runtime.outcomes import UNSTORED, Cancelled, Ruling, members_of, message_of
 from pgbaton._serde.codec import CodecError, Encode, Encoder
+from pgbaton._serde.decoder_errors import without_input
 
 type Decode = Callable[[RunningJob], Any]
 """Returns the payload that a job's handler sees."""
@@ -76,10 +77,11 @@ class Coding:
                 raise
             kind = f" of type {job.job_type}" if job.job_type else ""
             # An error of our own codec is the payload's fault, so it names no application line.
-            cause = message_of(error, with_place=not is_raised_by_us(error))
+            brief = without_input(error).with_traceback(error.__traceback__)
+            cause = message_of(brief, with_place=not is_raised_by_us(error))
             raise CodecError(
                 f"the payload of job {job.id}{kind} cannot be decoded: {cause}"
-            ) from error
+            ) from brief
 
     def _check_process(self) -> None:
         try:

@@ -14,6 +14,7 @@ from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.handlers.coding import Coding, refuse_result, set_payload
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import NOT_AWAITED, Fail, Retry
+from pgbaton._util.text import quoted
 from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.values.payloads import DecimalLoader, Mismatch, typed
 from pgbaton.spark._work.values.results import encoded, frame_as_dict, result_text
@@ -104,7 +105,7 @@ class SparkCoding(Coding):
 def _check_keys(results: Mapping[Any, Any], ids: Collection[int]) -> None:
     for key in results:
         if key not in ids:
-            raise ValueError(f"its key {key!r:.40} is not the job.id of a job in the list")
+            raise ValueError(f"its key {quoted(key)} is not the job.id of a job in the list")
 
 
 @dataclass(frozen=True)
