@@ -210,7 +210,7 @@ freeze: ### keep this state as the release it becomes, for the upgrade tests
 	@$(PYTHON) migrations/freeze.py
 
 clean: ## remove everything that was built; stop the embedded database, keep its data
-	@if [ -x $(VENV)/bin/pgbaton ] && [ -z "$$PGBATON_DSN" ]; then $(VENV)/bin/pgbaton db stop; fi
+	@if [ -x $(VENV)/bin/pgbaton ]; then $(VENV)/bin/pgbaton db stop; fi
 	rm -rf build dist $(VENV) .mypy_cache .pytest_cache .ruff_cache .hypothesis
 
 include .ci/proof.mk .ci/setup.mk

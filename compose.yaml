@@ -1,7 +1,7 @@
 # PostgreSQL with pgbaton in it, and its maintenance, to try them on one machine:
 #
 #   make dist && docker compose up --build
-#   psql postgresql://postgres:postgres@localhost:5433/postgres
+#   PGPASSWORD=postgres psql postgresql://postgres@localhost:5433/postgres
 #
 # Checked (yamllint and a test), not run: our tests have no container engine. The password is for your own machine
 # only, and the server is published on loopback only.

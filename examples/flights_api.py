@@ -181,9 +181,10 @@ def kill_with_descendants(root: int) -> None:
 
 
 @contextmanager
-def driver(command: list[str], log: Path) -> Iterator[subprocess.Popen[bytes]]:
+def driver(command: list[str], dsn: str, log: Path) -> Iterator[subprocess.Popen[bytes]]:
     """Runs the program, and kills it if it still runs at the end of the block."""
-    with log.open("w") as file, subprocess.Popen(command, stderr=file) as program:
+    environment = os.environ | {"PGBATON_DSN": dsn}  # all users can read a command line
+    with log.open("w") as file, subprocess.Popen(command, stderr=file, env=environment) as program:
         try:
             yield program
         finally:
@@ -194,9 +195,9 @@ def driver(command: list[str], log: Path) -> Iterator[subprocess.Popen[bytes]]:
 def run(dsn: str, api: Api, csv: Path, sample: int, folder: Path) -> bool:
     """Kills the program halfway, repeats it, and says whether all is well."""
     command = [sys.executable, __file__, "--sample", str(sample), "--driver"]
-    command += [dsn, str(api.server_port), str(csv), str(folder)]
+    command += [str(api.server_port), str(csv), str(folder)]
     log = folder / "driver.log"
-    with driver(command, log) as program:
+    with driver(command, dsn, log) as program:
         while not api.is_halfway.wait(0.1):
             if program.poll() is not None:
                 sys.exit(f"The driver ended too early:\n{log.read_text()}")
@@ -204,7 +205,7 @@ def run(dsn: str, api: Api, csv: Path, sample: int, folder: Path) -> bool:
         in_flight = set(connection.execute(IN_FLIGHT))
     print(f"The driver was killed after {len(api.log):,} calls, with {len(in_flight)} in flight")
     api.may_go_on.set()
-    with driver(command, log) as program:
+    with driver(command, dsn, log) as program:
         if program.wait():
             sys.exit(f"The repeated program failed:\n{log.read_text()}")
 
@@ -223,13 +224,13 @@ def main() -> None:
     """Runs it in a database of its own, which goes at the end."""
     options = argparse.ArgumentParser(description=(__doc__ or "").split("\n", maxsplit=1)[0])
     options.add_argument("--sample", type=int, default=5000, help="the first so many flights")
-    options.add_argument("--driver", nargs=4, help=argparse.SUPPRESS)
+    options.add_argument("--driver", nargs=3, help=argparse.SUPPRESS)
     given = options.parse_args()
     if not 100 <= given.sample <= 336_776:
         options.error("--sample must be between 100 and 336776")
     if given.driver:
-        dsn, port, csv, folder = given.driver
-        report_legs(dsn, int(port), Path(csv), given.sample, Path(folder))
+        port, csv, folder = given.driver
+        report_legs(os.environ["PGBATON_DSN"], int(port), Path(csv), given.sample, Path(folder))
         return
     with (
         temporary_server() as server,

@@ -33,7 +33,8 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import MappingProxyType
-from urllib.parse import urlsplit, urlunsplit
+
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 PGTAP = Path(__file__).resolve().parent
 ROOT = PGTAP.parent
@@ -161,15 +162,18 @@ class Target:
     database_strategy: str = ""
 
     def dsn_of(self, database: str) -> str:
-        if re.match(r"postgres(ql)?://", self.dsn):
-            parts = urlsplit(self.dsn)
-            return urlunsplit(parts._replace(path=f"/{database}"))
-        return f"{self.dsn} dbname={database}"
+        """Without the password."""
+        return make_conninfo(
+            "", **conninfo_to_dict(self.dsn) | {"dbname": database, "password": None}
+        )
 
     def run(
         self, database: str, *args: str, stdin: str | None = None, timeout: float | None = None
     ) -> subprocess.CompletedProcess[str]:
         settings = "-c search_path=tap,public -c client_min_messages=warning -c timezone=UTC"
+        environment = {**os.environ, "PGOPTIONS": settings, "PGCLIENTENCODING": "UTF8"}
+        if password := conninfo_to_dict(self.dsn).get("password"):
+            environment["PGPASSWORD"] = str(password)  # all users can read a command line
         return subprocess.run(
             [self.psql, "-XqAt", "-v", "ON_ERROR_STOP=1", *args, "-d", self.dsn_of(database)],
             input=stdin,
@@ -178,7 +182,7 @@ class Target:
             encoding="utf-8",
             errors="replace",
             timeout=timeout,
-            env={**os.environ, "PGOPTIONS": settings, "PGCLIENTENCODING": "UTF8"},
+            env=environment,
         )
 
     def query(self, database: str, sql: str) -> str:

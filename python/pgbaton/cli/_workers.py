@@ -18,16 +18,14 @@ from typing import TYPE_CHECKING, Annotated, Any, NoReturn
 
 import psycopg
 import typer
-from psycopg.conninfo import conninfo_to_dict
 
 from pgbaton._client.maintenance import CATCH_UP, seconds_to_next_call
 from pgbaton._client.subscribers import job_types_by_queue, with_subscribers
-from pgbaton._connection.dsn import resolve
 from pgbaton._connection.policy import retry_delays
 from pgbaton._connection.transient import is_conflict, is_transient
 from pgbaton._runtime.system.restart import restart, run_reloading
 from pgbaton._startup import is_service
-from pgbaton._util.text import printable, sentence
+from pgbaton._util.text import printable, quoted, sentence
 from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
 from pgbaton.cli._figures import stats
 from pgbaton.cli._filters import jobs_text
@@ -72,9 +70,7 @@ def run(
     worker: Annotated[str, typer.Argument(metavar="MODULE:WORKER", help="A pgbaton.Worker.")],
     dsn: Annotated[
         str | None,
-        typer.Option(
-            "--dsn", envvar="PGBATON_DSN", help="Connection string; defaults to the worker's."
-        ),
+        typer.Option("--dsn", help="Connection string; default the worker's, else PGBATON_DSN."),
     ] = None,
     burst: Annotated[
         bool,
@@ -93,10 +89,7 @@ def run(
     reload: Annotated[
         bool, typer.Option("--reload", help="Restart when a Python file changes; for development.")
     ] = False,
-    own_dsn: Annotated[
-        bool,
-        typer.Option("--own-dsn", help="Prefer the worker's dsn or dsn function to PGBATON_DSN."),
-    ] = False,
+    own_dsn: Annotated[bool, typer.Option("--own-dsn", hidden=True)] = False,
     queue: Annotated[
         list[str] | None,
         typer.Option(metavar="NAME", help="Run only this queue's jobs and schedules; repeatable."),
@@ -107,8 +100,7 @@ def run(
     ] = None,
 ) -> None:
     """Run a worker until SIGTERM or Ctrl-C; a second one ends it at once."""
-    is_from_variable = _source(context, "dsn") == "ENVIRONMENT"
-    if own_dsn and dsn is not None and not is_from_variable:
+    if own_dsn and dsn is not None:
         raise typer.BadParameter("pass either --dsn or --own-dsn")
     logs = DefaultLogging(log.value.upper(), _source(context, "log") != "DEFAULT")
     with logs.importing():
@@ -131,11 +123,8 @@ def run(
             say("warning: --capacity is not used, since each queue has a queue_capacity", "yellow")
     if inside.hooks.lifespan is not None:
         inside.hooks.lifespan = logs.around(inside.hooks.lifespan)
-    if is_from_variable and dsn and inside.dsn:
-        if own_dsn:
-            dsn = None
-        else:
-            _warn_if_overridden(inside.dsn, dsn)
+    if not (dsn or inside.dsn):
+        dsn = os.environ.get("PGBATON_DSN")
     if inside.settings.listen_dsn and not inside.listens:
         say("warning: the worker's listen_dsn is not used, since it has listen=False", "yellow")
     with hint_at_database(dsn or inside.dsn):
@@ -153,20 +142,11 @@ def _source(context: typer.Context, option: str) -> str:
     return "DEFAULT" if source is None else source.name
 
 
-def _warn_if_overridden(own: str | Callable[[], str], variable: str) -> None:
-    """Quotes neither, since they may hold passwords."""
-    with suppress(psycopg.ProgrammingError):  # a malformed one differs too
-        if isinstance(own, str) and conninfo_to_dict(resolve(own)) == conninfo_to_dict(variable):
-            return
-    what = "dsn, which differs" if isinstance(own, str) else "dsn function, which is not called"
-    say(f"warning: PGBATON_DSN overrides the worker's {what}; pass --own-dsn to use it", "yellow")
-
-
 def load_worker(name: str) -> Worker:
     """Imports `module:worker`, searching the current directory as `python -m` does."""
     module_name, _, attribute = name.partition(":")
     if not module_name or not attribute:
-        raise typer.BadParameter(f"{name!r} is not module:worker")
+        raise typer.BadParameter(f"{quoted(name)} is not module:worker")
     sys.path.insert(0, "")
     try:
         module = importlib.import_module(module_name)

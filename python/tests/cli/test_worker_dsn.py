@@ -1,10 +1,9 @@
-"""`worker run` says when it does not use a DSN that the worker was given."""
+"""`worker run` takes the database from --dsn, then from the worker, then from PGBATON_DSN."""
 
 import sys
 from types import SimpleNamespace
 
 import pytest
-from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from pgbaton import Worker
 
@@ -21,27 +20,25 @@ def run_worker(run, client, monkeypatch):
     return run_worker
 
 
-@pytest.mark.parametrize(
-    ("flags", "is_called", "warns"),
-    [([], False, True), (["--own-dsn"], True, False), (["--dsn", "{}"], False, False)],
-)
-def test_the_variable_and_a_function(run_worker, dsn, flags, is_called, warns):
-    calls = []
-    worker = Worker(lambda: calls.append(1) or dsn)
-    result = run_worker(worker, *(flag.format(dsn) for flag in flags))
-    assert (result.exit_code, bool(calls)) == (0, is_called)
-    assert ("overrides the worker's dsn function" in result.stderr) == warns
+@pytest.mark.parametrize("flags", [[], ["--own-dsn"]])
+@pytest.mark.parametrize("is_function", [False, True])
+def test_the_code_beats_the_variable(run_worker, client, dsn, monkeypatch, flags, is_function):
+    job = client.enqueue_job("mail")
+    monkeypatch.setenv("PGBATON_DSN", "not a connection string")
+    assert run_worker(Worker((lambda: dsn) if is_function else dsn), *flags).exit_code == 0
+    assert client.get_job(job).state == "completed"
 
 
-def test_only_a_different_string_is_pointed_out(run_worker, dsn):
-    reordered = make_conninfo(**dict(reversed(conninfo_to_dict(dsn).items())))
-    for worker, flags in ((Worker(reordered), []), (Worker(), []), (Worker(), ["--own-dsn"])):
-        assert run_worker(worker, *flags).stderr == "nothing to do\n"
-    for other in (f"{dsn} application_name=hunter2", "hunter2"):
-        result = run_worker(Worker(other))
-        assert result.exit_code == 0
-        assert "pass --own-dsn" in result.stderr
-        assert "hunter2" not in result.stderr
+def test_the_option_beats_the_code(run_worker, client, dsn):
+    job = client.enqueue_job("mail")
+    assert run_worker(Worker("not a connection string"), "--dsn", dsn).exit_code == 0
+    assert client.get_job(job).state == "completed"
+
+
+def test_a_worker_without_a_dsn_uses_the_variable(run_worker, client):
+    job = client.enqueue_job("mail")
+    assert run_worker(Worker()).exit_code == 0
+    assert client.get_job(job).state == "completed"
 
 
 def test_the_two_options_exclude_each_other(run_worker, dsn):

@@ -222,17 +222,18 @@ def test_the_embedded_database_follows_the_checkout() -> None:
 
 
 @pytest.mark.slow
-def test_a_server_of_the_user_is_used_but_never_dropped_or_stopped(
-    dsn: str, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.usefixtures("own_data")
+def test_the_server_of_the_variable_is_left_alone(
+    empty_dsn: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("PGBATON_DSN", dsn)
-    assert run("db", "start").stdout == f"{dsn}\n"
-    assert run("db", "dsn").stdout == f"{dsn}\n"
-    assert run("db", "stop").exit_code == 1
-    restamp(dsn, installer.version())
-    assert "upgraded to" in run("db", "start").stderr
-    refused = run("db", "start", "--replace", "--yes")
-    assert "PGBATON_DSN names an external server" in refused.stderr
+    monkeypatch.setenv("PGBATON_DSN", empty_dsn)
+    started = run("db", "start", "--replace", "--yes")
+    assert started.stdout == run("db", "dsn").stdout == f"{Server().dsn(dbname='pgbaton')}\n"
+    psql = [sys.executable, "-m", "pgbaton.cli", "db", "psql", "--", "-Atc", "show data_directory"]
+    assert subprocess.check_output(psql, text=True) == f"{Server().data}\n"
+    assert run("db", "stop").exit_code == 0
+    assert not Server().is_running()
+    assert functions_in(empty_dsn) == 0
 
 
 @pytest.mark.slow
