@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from urllib.parse import quote, unquote, unquote_plus, urlencode
+from urllib.parse import quote, unquote, unquote_plus
 
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
@@ -25,8 +25,11 @@ _IGNORED = frozenset({
     "reWriteBatchedInserts", "socketTimeout", "stringtype", "tcpKeepAlive",
 })  # fmt: skip
 _SERVER_TYPES = {"master": "primary", "secondary": "standby", "preferSecondary": "prefer-standby"}
-_FORMS = "use postgresql://user:password@host/database or 'host=... dbname=...'"
-_ESCAPE = "percent-encode special characters in the user name and password (@ is %40, / is %2F)"
+_MALFORMED = (
+    "invalid connection string: use postgresql://user:password@host/database or 'host=..."
+    " dbname=...', with libpq's options; in a URL, percent-encode the user name and password"
+    " (@ is %40, / is %2F)"
+)
 
 
 def resolve(dsn: str) -> str:
@@ -41,26 +44,22 @@ def resolve(dsn: str) -> str:
     bare = _unquoted(dsn)
     if scheme := _SCHEME.match(bare):
         dsn = _url(scheme, bare[scheme.end() :])
-    if problem := _problem(dsn):
-        raise psycopg.ProgrammingError(f"invalid connection string: {problem}")
+    if _is_malformed(dsn):
+        raise psycopg.ProgrammingError(_MALFORMED)
     return dsn
 
 
 def sqlalchemy_url(dsn: str) -> str:
     """The URL with which SQLAlchemy reaches the same database through psycopg."""
-    parts = {name: str(value) for name, value in conninfo_to_dict(dsn).items()}
-    login = address = ""
-    if "user" in parts:
-        given = [parts.pop(name) for name in ("user", "password") if name in parts]
-        login = ":".join(quote(part, safe="") for part in given) + "@"
-    host, port = parts.get("host", ""), parts.get("port", "")
-    if re.fullmatch(r"[\w.-]+", host, re.ASCII):  # sockets, IPv6 and lists go into the query
-        address = parts.pop("host") + (f":{parts.pop('port')}" if port else "")
-    elif port.isdecimal():  # SQLAlchemy wants one for each host
-        parts["port"] = ",".join([port] * len(host.split(",")))
-    database = quote(parts.pop("dbname", ""), safe="")
-    query = f"?{urlencode(parts, quote_via=quote)}" if parts else ""
-    return f"postgresql+psycopg://{login}{address}/{database}{query}"
+    from sqlalchemy import URL
+
+    query = {name: str(value) for name, value in conninfo_to_dict(dsn).items()}
+    user, database = query.pop("user", None), query.pop("dbname", None)
+    password = query.pop("password", None) if user else None
+    if query.get("port", "").isdecimal():  # SQLAlchemy wants one for each host
+        query["port"] = ",".join(query["port"] for _ in query.get("host", "").split(","))
+    url = URL.create("postgresql+psycopg", user, password, database=database, query=query)
+    return url.render_as_string(hide_password=False)
 
 
 def _database_url() -> str:
@@ -113,30 +112,17 @@ def _libpq_query(query: str) -> str:
     return "&".join(f"{quote(name)}={quote(value, safe='')}" for name, value in options.items())
 
 
-def _problem(dsn: str) -> str | None:
-    """Returned rather than raised, so that libpq's error, which quotes the DSN, is not chained."""
-    is_url = dsn.startswith("postgresql://")
+def _is_malformed(dsn: str) -> bool:
+    """Returns instead of raising, so that libpq's error, which quotes the DSN, is not chained."""
     try:
-        parts = conninfo_to_dict(dsn)
-    except (psycopg.ProgrammingError, UnicodeError) as error:
-        unknown = re.search(r'(?:query parameter:|connection option) "(\w+)"', str(error))
-        if unknown and not _may_be_password(unknown[1], dsn):
-            return f'unknown option "{unknown[1]}"'
-        return f"check its options, and {_ESCAPE}" if is_url else _FORMS
-    # With an unescaped @ or /, libpq takes part of the password for the host or port, and
-    # connection errors would print it.
-    hosts = str(parts.get("host", "")).split(",")
-    if is_url and any("@" in host[1:] and not host.startswith("/") for host in hosts):
-        return _ESCAPE
-    if is_url and re.match(r"postgresql://[^/@]*:[^/]*/[^?]*@[^?]*[/:]", dsn):
-        return _ESCAPE
-    if not re.fullmatch(r"[\d,+\s]*", str(parts.get("port", ""))):
-        return "the port is not a number" + (f"; {_ESCAPE}" if is_url else "")
-    if re.search(r";\s*(password|pwd)=", " ".join(map(str, parts.values())), re.I):
-        return _FORMS
-    return None
-
-
-def _may_be_password(word: str, dsn: str) -> bool:
-    before, _, after = dsn.rpartition(word)
-    return "password" in before.lower() or "@" in after
+        parts = {name: str(value) for name, value in conninfo_to_dict(dsn).items()}
+    except psycopg.ProgrammingError, UnicodeError:
+        return True
+    # With an unescaped @ or /, or with ; as a separator, libpq takes part of the password for the
+    # host, port or database, which connection errors print.
+    return bool(
+        re.search(r"(^|,)[^/,][^,]*@", parts.get("host", ""))
+        or re.match(r"postgresql://[^/@]*:[^/]*/[^?]*@[^?]*[/:]", dsn)
+        or re.search(r"[^\d,+\s]", parts.get("port", ""))
+        or re.search(r";\s*(password|pwd)=", " ".join(parts.values()), re.I)
+    )

@@ -60,8 +60,8 @@ def test_an_error_shows_no_password(given):
     assert refused.value.__context__ is None
 
 
-def test_an_unknown_option_is_named():
-    with pytest.raises(psycopg.ProgrammingError, match='unknown option "sslfactory"'):
+def test_an_unknown_option_is_refused():
+    with pytest.raises(psycopg.ProgrammingError, match="invalid connection string"):
         resolve("jdbc:postgresql://db/shop?sslfactory=x")
 
 

@@ -74,7 +74,7 @@ def install(tmp_path, monkeypatch):
     for name in ("PGBATON_PG_BINDIR", "JAVA_HOME"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setattr(embedded, "SYSTEM_SERVERS", tmp_path / "system")
-    monkeypatch.setattr(embedded, "WHEELS", [("mock_wheel", "*/bin")])
+    monkeypatch.setattr(embedded, "WHEEL", "mock_wheel")
     monkeypatch.setattr(_java, "SYSTEM_JVMS", tmp_path / "jvm")
     monkeypatch.setattr(debian, "SYSTEM_JAR", tmp_path / "postgresql.jar")
     (tmp_path / "mock_wheel").mkdir()
@@ -82,7 +82,7 @@ def install(tmp_path, monkeypatch):
 
     def add(source, major):
         folder = {"system": "system", "conda": "PGBATON_PROGRAMS", "wheel": "mock_wheel"}[source]
-        prefix = tmp_path / folder / f"postgresql-{major}"
+        prefix = tmp_path / folder / ("pginstall" if source == "wheel" else f"postgresql-{major}")
         for tool in embedded.TOOLS:
             write(prefix / "bin" / tool, f"#!/bin/sh\necho 'postgres (PostgreSQL) {major}.1'\n")
         write(prefix / embedded.COMPLETE)
