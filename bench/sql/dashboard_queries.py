@@ -73,7 +73,7 @@ def fill_with_dead_letters(client: Client, queue: str, dead: int) -> None:
 
 def calls_of(client: Client, jobs: int, before_all: datetime) -> dict[str, Callable[[], Any]]:
     def listed(filter: Any) -> None:
-        rows_of(client.find_jobs(filter).job_ids)
+        rows_of(client.find_jobs(filter, 50, max_calls=1).job_ids)
 
     def rows_of(job_ids: list[int]) -> None:
         client.list_jobs(job_ids)
@@ -100,7 +100,7 @@ def calls_of(client: Client, jobs: int, before_all: datetime) -> dict[str, Calla
         client.why_not_running(job_id)
 
     def blocked(key: str | None = None) -> None:
-        client.list_blocked_keys(client.find_blocked_keys(None, key, 20).job_ids)
+        client.list_blocked_keys(client.find_blocked_keys(None, key, 20, max_calls=1).job_ids)
 
     return {
         "home: counts": client.estimate_live_stats,

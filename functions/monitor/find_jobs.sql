@@ -2,17 +2,18 @@
 -- time of enqueue. A search for dead letters only (states ["failed"]) is ordered by time of failure. A search for a
 -- singleton_key with only finished or failed states is in the order in which the jobs ran, and reads all jobs of the
 -- key.
--- filter: all of its keys must match: ids; queue; states (any of them; failed means dead letters, given_up means failed
--- jobs that were discarded or passed their retention, and expired means jobs that missed their deadline);
--- job_type; tags (all of them); singleton_key; worker_id (of the last claim);
--- error (substring of the last error, ignoring case); cause (of the last error, see failure_causes); payload (JSON
--- that the payload contains); text (substring of the key, type, last message or payload, ignoring case); holds_key
+-- filter: all of its keys must match, and none may be null or empty: ids; queue; states (any of them; failed means dead
+-- letters, given_up means failed jobs that were discarded or passed their retention, and expired means jobs that missed
+-- their deadline); job_type ("" for jobs without one); tags (all of them); singleton_key; worker_id (of the last
+-- claim); error (substring of the last error, ignoring case); cause (of the last error, as failure_causes lists it);
+-- payload (JSON that the payload contains); fields (texts by dotted path in the payload: {"order.id": "17"} matches the
+-- text and the number); text (substring of the key, type, last message or payload, ignoring case); holds_key
 -- (true or false); created_after, created_before, ended_after, ended_before (timestamps; for a dead letter, ended means
 -- failed); min_attempts (at least so many); lost_lease (whether an attempt was taken from its worker).
 --
 -- One call examines at most about 10,000 ranges of jobs, or about 4,000 jobs when each must be read (for error, cause,
--- payload, text, holds_key, attempts or enqueue time), and returns what it has found so far. A search for a key uses
--- an index, but may scan for the live jobs of a key that has more than 4,000 stored ones.
+-- payload, fields, text, holds_key, attempts or enqueue time), and returns what it has found so far. A search for a key
+-- uses an index, but may scan for the live jobs of a key that has more than 4,000 stored ones.
 -- With created_after, created_before or ended_before, a call also reads each live span. Ordering by time reads one job
 -- in 32 among the next 12,288 ids, and those of them that were enqueued between the jobs of the page. It looks up to
 -- 250,000 ids far in an upgraded database, and in a list that was continued from a job id.

@@ -5,7 +5,7 @@
 -- reschedule_job: to run_at), prioritize (the same jobs, as change_priority: to priority), cancel (live jobs that have
 -- not failed, as cancel_jobs), delete (jobs that are not running, as delete_job) or erase (failed and finished jobs, as
 -- delete_jobs). Jobs in other states are unchanged.
--- filter: as for find_jobs. It needs at least one condition; an empty list or payload does not count.
+-- filter: as for find_jobs. It needs at least one condition.
 -- max_rows: the most jobs that one call handles, 1 to 1,000.
 -- run_at: for reschedule; null is now.
 -- priority: for prioritize, which needs one.

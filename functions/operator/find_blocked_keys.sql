@@ -25,6 +25,12 @@ declare
     v_found pgbaton.blocked_place[];
 begin
     perform pgbaton._check_max_rows('max_rows', max_rows, 1000);
+    if key_part = '' then
+        raise exception using
+            errcode = 'invalid_parameter_value',
+            message = 'key_part is empty',
+            hint = 'Pass a part of a key, or leave it out.';
+    end if;
     v_examined := pgbaton._next_holders(pgbaton._parse_holder_cursor(after), v_queue_ids, 1000);
     v_found := array(
         select row(p.state, p.at, p.queue_id, p.changed_at, p.lo, p.held_key)::pgbaton.blocked_place

@@ -1,8 +1,8 @@
 -- Retries the failed jobs of a queue in place, as retry_job does, and returns how many. Superseded jobs are omitted.
 -- Reads the failed jobs of the queue.
--- filter: all of its keys must match: job_type; tags (all of them); singleton_key; error (substring of the last
--- message); failed_after, failed_before (timestamps); payload (JSON that the payload contains). Its key extra_attempts
--- (default 1) applies to each job.
+-- filter: all of its keys must match, and none may be null or empty: job_type ("" for jobs without one); tags (all of
+-- them); singleton_key; error (substring of the last message); failed_after, failed_before (timestamps); payload (JSON
+-- that the payload contains). Its key extra_attempts (default 1) applies to each job.
 -- Raises PB001, PB006 (the policy does not allow one of them; none is retried), 22004, 22007 (invalid timestamp) or
 -- 22023.
 create or replace function pgbaton.retry_jobs(queue text, filter jsonb default '{}')

@@ -103,8 +103,8 @@ COLUMN_NAMES = {
 
 # The exceptions, by function.
 
-BY_HAND = {"wait_for_outcomes", "wait_for_results"}
-"""In _client/aio/outcomes.py: they poll, so that no connection is held."""
+BY_HAND = {"act_on_jobs", "find_blocked_keys", "find_jobs", "wait_for_outcomes", "wait_for_results"}
+"""They repeat their call: _client/aio/search.py follows cursors, and outcomes.py polls."""
 
 NULL_IS_A_VALUE = Argument("int | Default | None", "integer({})")
 """None is sent, and only DEFAULT is left out."""

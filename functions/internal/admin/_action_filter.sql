@@ -18,15 +18,10 @@ begin
     if v_possible is null then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('action %L is unknown', action),
+            message = format('action %s is unknown', coalesce(pgbaton._quoted(action), 'null')),
             hint = 'The actions are retry, skip, requeue, reschedule, prioritize, cancel, delete and erase.';
     end if;
-    -- An empty list, object or text, or a minimum of 0, matches all jobs, so it is not a condition.
-    if not exists (
-        select from jsonb_each(filter - 'extra_attempts') as e
-        where (e.key not in ('tags', 'states', 'payload') or e.value not in ('[]', '{}'))
-            and (e.key <> 'text' or e.value <> '""') and (e.key <> 'min_attempts' or e.value <> '0')
-    ) then
+    if filter - 'extra_attempts' in ('{}', '{"min_attempts": 0}') then
         raise exception using
             errcode = 'invalid_parameter_value',
             message = 'the filter is empty',
@@ -34,7 +29,7 @@ begin
     end if;
     v_states := (
         select jsonb_agg(s.state) from jsonb_array_elements(v_possible) as s (state)
-        where coalesce(filter -> 'states', '[]') in ('[]', s.state) or filter -> 'states' @> s.state
+        where not filter ? 'states' or filter -> 'states' @> s.state
     );
     -- If the action applies to none of the requested states, the filter must match nothing.
     return filter || case

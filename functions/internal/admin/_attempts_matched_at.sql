@@ -34,7 +34,7 @@ begin
         filter -> 'states' ?| v_states and not filter ?| '{ended_after,ended_before}'
         and (not filter ? 'worker_id' or v_claim.worker_id = filter ->> 'worker_id')
         and (not filter ? 'error' or strpos(lower(v_error), lower(filter ->> 'error')) > 0)
-        and (not filter ? 'cause' or pgbaton._error_cause(v_error) = pgbaton._error_cause(filter ->> 'cause'))
+        and (not filter ? 'cause' or pgbaton._error_cause(v_error) = filter ->> 'cause')
     ) is true;
 end;
 $$;

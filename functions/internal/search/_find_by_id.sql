@@ -11,7 +11,7 @@ declare
     v_kind text := pgbaton._search_kind(filter);
     v_reads_each_job constant boolean := filter ?| array[
         'singleton_key', 'error', 'payload', 'created_after', 'created_before', 'cause', 'holds_key', 'text',
-        'min_attempts', 'lost_lease'
+        'min_attempts', 'lost_lease', 'fields'
     ];
     v_lane_ids constant integer[] := pgbaton._matching_lanes(filter, queue_ids);
     v_bounds constant pgbaton.search_bounds := pgbaton._search_bounds(filter);

@@ -1,5 +1,5 @@
--- The ids of the jobs in these ranges that match the per-job conditions of a filter: key, error, cause, payload, text,
--- holds_key, lost_lease and time of enqueue. Keeps the order of the ranges.
+-- The ids of the jobs in these ranges that match the per-job conditions of a filter: key, error, cause, payload,
+-- fields, text, holds_key, lost_lease and time of enqueue. Keeps the order of the ranges.
 create or replace function pgbaton._matching_jobs(ranges pgbaton.job_range[], filter jsonb, oldest_first boolean)
 returns bigint[]
 language plpgsql stable
@@ -8,6 +8,7 @@ as $$
 declare
     v_key constant text := filter ->> 'singleton_key';
     v_payload constant jsonb := filter -> 'payload';
+    v_fields constant jsonpath := case when filter ? 'fields' then pgbaton._fields_predicate(filter -> 'fields') end;
     v_after constant timestamptz := (filter ->> 'created_after')::timestamptz;
     v_before constant timestamptz := (filter ->> 'created_before')::timestamptz;
     v_text constant text := lower(filter ->> 'text');
@@ -17,7 +18,7 @@ declare
         when filter ?| '{error,cause}' then pgbaton._ranges_with_error(ranges, filter, oldest_first) else ranges
     end;
 begin
-    if num_nonnulls(v_key, v_payload, v_after, v_before, v_text, v_holds_key, v_lost_lease) = 0 then
+    if num_nonnulls(v_key, v_payload, v_fields, v_after, v_before, v_text, v_holds_key, v_lost_lease) = 0 then
         return array(
             select g.id
             from unnest(v_ranges) with ordinality as r
@@ -36,6 +37,7 @@ begin
                 and (v_after is null or k.created_at > v_after)
                 and (v_before is null or k.created_at < v_before)
                 and (v_payload is null or k.payload @> v_payload)
+                and (v_fields is null or k.payload @@ v_fields)
                 and (v_holds_key is null or v_holds_key = (r.is_live and exists (
                     select from only pgbaton.span as s where s.lo = k.id and s.held_key is not null offset 0
                 )))

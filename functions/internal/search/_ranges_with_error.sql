@@ -6,7 +6,7 @@ language plpgsql stable
 as $$
 declare
     v_part constant text := lower(filter ->> 'error');
-    v_cause constant text := case when filter ? 'cause' then pgbaton._error_cause(filter ->> 'cause') end;
+    v_cause constant text := filter ->> 'cause';
 begin
     return array(
         select

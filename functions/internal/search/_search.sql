@@ -13,7 +13,7 @@ declare
 begin
     if pgbaton._search_kind(filter) = 'failed' then
         v_found := pgbaton._find_by_id(filter, queue_ids, max_rows, after, oldest_first);
-    elsif filter ? 'singleton_key' and filter -> 'states' <> '[]' and filter -> 'states' <@ v_finished_or_failed then
+    elsif filter ? 'singleton_key' and filter -> 'states' <@ v_finished_or_failed then
         v_found := pgbaton._find_by_claim_time(filter, queue_ids, max_rows, after, oldest_first);
     else
         v_found := pgbaton._find_by_time(filter, queue_ids, max_rows, after, oldest_first);

@@ -7,8 +7,7 @@ as $$
     select case
         when pg_catalog.jsonb_typeof(filter -> 'ids'::text) = 'array'::text then 'ids'::text
         when filter -> 'states'::text = '["failed"]'::jsonb then 'failed'::text
-        when filter -> 'states'::text <@ '["active", "cancelling"]'::jsonb
-            and filter -> 'states'::text <> '[]'::jsonb then 'leased'::text
+        when filter -> 'states'::text <@ '["active", "cancelling"]'::jsonb then 'leased'::text
         else 'all'::text
     end
 $$;

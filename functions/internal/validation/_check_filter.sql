@@ -1,5 +1,5 @@
--- Raises 22023 unless filter is an object whose keys are among names and whose values have the right types. Raises
--- 22007 for an invalid timestamp.
+-- Raises 22023 unless filter is an object whose keys are among names, each with a value of the right type that is not
+-- empty. Raises 22007 for an invalid timestamp.
 create or replace function pgbaton._check_filter(filter jsonb, names text[])
 returns void
 language plpgsql stable
@@ -21,12 +21,27 @@ begin
     if found then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('filter has the unknown key "%s"', v_unknown),
+            message = 'filter has the unknown key ' || pgbaton._quoted(v_unknown),
             hint = format('The keys are %s.', array_to_string(names, ', '));
+    end if;
+    -- An empty list or object is contained in any other, so it widens a payload at any depth.
+    select e.key into v_wrong
+    from jsonb_each(filter) as e (key, value)
+    where e.value = 'null' or e.value = '""' and e.key <> 'job_type'
+        or e.key = 'tags' and e.value ? '' or e.key = 'fields' and e.value @? 'strict $.* ? (@ == "")'
+        or e.value @? 'strict $.** ? (@.type() == "array" && @.size() == 0 || @.type() == "object" && !exists(@.*))'
+    limit 1;
+    if found then
+        raise exception using
+            errcode = 'invalid_parameter_value',
+            message = format('filter has an empty value for %s', v_wrong),
+            hint = 'Give the condition a value, or leave its key out.';
     end if;
     select e.key into v_wrong
     from jsonb_each(filter) as e (key, value)
-    where e.key <> 'payload' and jsonb_typeof(e.value) <> 'null' and case
+    where e.key <> 'payload' and case
+        when e.key = 'fields' then jsonb_typeof(e.value) <> 'object'
+            or e.value @? 'strict $.* ? (@.type() <> "string")' or e.value ? ''
         when e.key in ('tags', 'states') then jsonb_typeof(e.value) <> 'array'
             or jsonb_path_exists(e.value, 'strict $[*] ? (@.type() <> "string")')
         when e.key = 'ids' then jsonb_typeof(e.value) <> 'array' or exists (
@@ -41,21 +56,30 @@ begin
     if found then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('filter has the invalid value %s for %s', filter -> v_wrong, v_wrong),
+            message = format('filter has an invalid %s for %s', jsonb_typeof(filter -> v_wrong), v_wrong),
             hint = 'tags and states are arrays of strings, ids is an array of numbers, extra_attempts and '
-                'min_attempts are non-negative integers, payload is any JSON value, and holds_key and lost_lease are '
-                'true or false. The rest are strings.';
+                'min_attempts are non-negative integers, payload is JSON, fields is an object of strings, and '
+                'holds_key and lost_lease are true or false. The rest are strings.';
     end if;
-    select s.state into v_wrong from jsonb_array_elements_text(nullif(filter -> 'states', 'null')) as s (state)
+    select s.state into v_wrong from jsonb_array_elements_text(filter -> 'states') as s (state)
     where s.state not in ('given_up', 'expired') and s.state <> all (enum_range(null::pgbaton.job_state)::text[])
     limit 1;
     if found then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('filter has the unknown state "%s"', v_wrong),
+            message = 'filter has the unknown state ' || pgbaton._quoted(v_wrong),
             hint = 'The states are ' || array_to_string(enum_range(null::pgbaton.job_state), ', ')
                 || ', expired and given_up.';
     end if;
-    perform e.value::timestamptz from jsonb_each_text(filter) as e where e.key ~ '_(after|before)$';
+    for v_wrong in select k.key from jsonb_object_keys(filter) as k (key) where k.key ~ '_(after|before)$' loop
+        begin
+            perform (filter ->> v_wrong)::timestamptz;
+        exception when data_exception then
+            raise exception using
+                errcode = 'invalid_datetime_format',
+                message = format('filter has an invalid timestamp for %s', v_wrong),
+                hint = 'Pass a timestamp such as 2030-01-31T08:00:00Z.';
+        end;
+    end loop;
 end;
 $$;

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
 from typing import Annotated, Any
 
@@ -39,6 +40,7 @@ PANELS = {
     "For Spark users": ("spark-zip", "demo"),
 }  # fmt: skip
 PANEL_OF = {name: panel for panel, names in PANELS.items() for name in names}
+MAY_BE_EMPTY = {"reason"}
 
 
 def _without_flag_types(parameters: list[Any]) -> list[Any]:
@@ -50,6 +52,24 @@ def _without_flag_types(parameters: list[Any]) -> list[Any]:
 
 
 class _Command(TyperCommand):
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Refuses a repeated option, of which Typer keeps the last, and an empty value.
+
+        That is usually an unset shell variable, and must not count as an option that is left out.
+        """
+        if not ctx.resilient_parsing:
+            values, _, order = self.make_parser(ctx).parse_args(list(args))
+            given: Counter[Any] = Counter(order)
+            for one, times in given.items():
+                is_switch = getattr(one, "is_flag", False) and not one.secondary_opts
+                if times > 1 and not (one.multiple or is_switch):
+                    raise typer.BadParameter("it is given more than once", ctx, one)
+                value = values.get(one.name)
+                is_empty = "" in (value if isinstance(value, list) else [value])
+                if is_empty and one.name not in MAY_BE_EMPTY:
+                    raise typer.BadParameter("it is empty", ctx, one)
+        return super().parse_args(ctx, args)
+
     def get_params(self, ctx: Any) -> list[Any]:
         return _without_flag_types(super().get_params(ctx))
 
@@ -89,7 +109,7 @@ GROUPS: dict[str, tuple[str, list[Callable[..., None]]]] = {
     "dlq": ("Dead letters: jobs that have failed.", _dead.COMMANDS),
     "schedule": ("Manage cron schedules.", _schedules.COMMANDS),
     "worker": ("Start and list workers.", _workers.COMMANDS),
-    "db": ("The embedded database, or the server that PGBATON_DSN names.", _database.COMMANDS),
+    "db": ("A private database for development.", _database.COMMANDS),
 }
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from functools import wraps
 from typing import Annotated, Any, cast, get_type_hints
 
@@ -14,7 +15,7 @@ from pgbaton._connection.loss import is_connection_lost
 from pgbaton._serde.arguments import JobSearch, with_tenant
 from pgbaton._serde.json_text import JsonText, write
 from pgbaton._tenants import DEFAULT_TENANT
-from pgbaton._util.text import shell_word
+from pgbaton._util.text import quoted, shell_word
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._instead import hint_at_other_action
 from pgbaton.cli._io import confirm, instant, print_done, progress
@@ -23,8 +24,7 @@ from pgbaton.cli._states import states_named
 from pgbaton.client import Client
 from pgbaton.models import FoundJobs, JobActions
 
-STEP = 500
-COUNTED = 10_000
+JSON_STARTS = ("{", "[", '"')
 
 
 def _options(
@@ -40,6 +40,7 @@ def _options(
     job_type: Annotated[
         str | None, typer.Option("--type", "--job-type", help="Of this job type.")
     ] = None,
+    untyped: Annotated[bool, typer.Option("--untyped", help="Only jobs without a type.")] = False,
     tag: Annotated[
         list[str] | None, typer.Option(help="With this tag; repeat the option for all of several.")
     ] = None,
@@ -50,7 +51,7 @@ def _options(
     worker: Annotated[str | None, typer.Option(help="Claimed last by this worker.")] = None,
     error: Annotated[str | None, typer.Option(help="Whose last error contains this.")] = None,
     cause: Annotated[
-        str | None, typer.Option(help="Whose last error has this cause; see dlq causes.")
+        str | None, typer.Option(help="Whose last error has this cause from dlq causes.")
     ] = None,
     text: Annotated[
         str | None, typer.Option(help="Whose key, type, last error or payload contains this.")
@@ -65,10 +66,10 @@ def _options(
         bool, typer.Option("--lost-lease", help="Only jobs of which an attempt lost its lease.")
     ] = False,
     payload: Annotated[
-        str | None,
+        list[str] | None,
         typer.Option(
-            help="""Whose payload contains this: JSON such as '{"order": 17}', or order=17, or"""
-            " customer.name=Ann."
+            help="Whose payload has this field, such as customer.name=Ann or order=17 (the number"
+            " or the text); repeat the option for all of several. Or JSON that it contains."
         ),
     ] = None,
     created_after: Annotated[
@@ -80,10 +81,12 @@ def _options(
         str | None, typer.Option(help="Finished or failed before this.")
     ] = None,
 ) -> JobSearch:
+    if untyped and job_type:
+        raise typer.BadParameter("pass either --type or --untyped")
     wanted = {
         "queue": queue,
         "states": states_named(state or []) or None,
-        "job_type": job_type,
+        "job_type": "" if untyped else job_type,
         "tags": _tags(tag or None, tenant),
         "singleton_key": key,
         "worker_id": worker,
@@ -93,7 +96,7 @@ def _options(
         "holds_key": holds_key or None,
         "min_attempts": min_attempts,
         "lost_lease": lost_lease or None,
-        "payload": None if payload is None else contained(payload),
+        **payload_conditions(payload or []),
         "created_after": instant(created_after),
         "created_before": instant(created_before),
         "ended_after": instant(ended_after),
@@ -138,34 +141,29 @@ def _parameters(function: Callable[..., Any]) -> dict[str, inspect.Parameter]:
     }
 
 
-def contained(text: str) -> JsonText:
-    """Parses JSON or `path=value`, where the path is dotted and the value may be JSON."""
-    path, equals, value = text.partition("=")
-    if not equals or text[:1] in '{["':
+def payload_conditions(texts: list[str]) -> dict[str, Any]:
+    """The conditions `fields`, from each `path=value`, and `payload`, from the one with JSON."""
+    fields: dict[str, str] = {}
+    documents = []
+    for text in texts:
+        path, equals, value = text.partition("=")
+        if not equals or text.startswith(JSON_STARTS):
+            documents.append(parse(text, "payload"))
+        elif value.startswith(JSON_STARTS) and (part := _json(value)):
+            for name in reversed(path.split(".")):
+                part = JsonText(f"{{{write(name)}: {part}}}")
+            documents.append(part)
+        elif fields.setdefault(path, value) != value:
+            raise typer.BadParameter(f"--payload has two values for {quoted(path)}")
+    if len(documents) > 1:
+        raise typer.BadParameter("--payload has JSON more than once; write it as one object")
+    return {"fields": fields or None, "payload": documents[0] if documents else None}
+
+
+def _json(text: str) -> JsonText | None:
+    with suppress(typer.BadParameter):
         return parse(text, "payload")
-    try:
-        part = parse(value, "payload")
-    except typer.BadParameter:
-        part = JsonText(write(value))
-    for name in reversed(path.split(".")):
-        part = JsonText(f"{{{write(name)}: {part}}}")
-    return part
-
-
-def found(
-    client: Client, search: JobSearch, limit: int, after: str | None, oldest_first: bool
-) -> FoundJobs:
-    """The first matching jobs. One search call scans a bounded range, so it is repeated."""
-    job_ids: list[int] = []
-    with progress() as bar:
-        task = bar.add_task("looked for", total=limit)
-        while True:
-            page = client.find_jobs(search, min(limit - len(job_ids), STEP), after, oldest_first)
-            job_ids += page.job_ids
-            after = page.next_after
-            bar.update(task, completed=len(job_ids))
-            if after is None or len(job_ids) >= limit:
-                return FoundJobs(job_ids, after)
+    return None
 
 
 def act(
@@ -187,8 +185,7 @@ def act(
     if not search.keys() - {"extra_attempts"}:
         raise typer.BadParameter("pass job ids or a filter: --queue, --state, --error, …")
     if dry_run or not yes:
-        steps = _steps(client, action, search, None, COUNTED, True, move)
-        count = sum(step.done for step in steps)
+        count = client.act_on_jobs(action, search, dry_run=True, **move).done
         if dry_run:
             print_done({"jobs": count}, f"would {action} {jobs_text(count)}", as_json)
         elif count == 0:
@@ -201,11 +198,14 @@ def act(
     done = passed_over = 0
     with progress() as bar:
         task = bar.add_task(what, total=None)
+
+        def note(total: JobActions) -> None:
+            nonlocal done, passed_over
+            done, passed_over = total.done, total.passed_over
+            bar.update(task, completed=done)
+
         try:
-            for step in _steps(client, action, search, reason, STEP, False, move):
-                done += step.done
-                passed_over += step.passed_over
-                bar.update(task, completed=done)
+            client.act_on_jobs(action, search, reason, on_progress=note, **move)
         except KeyboardInterrupt:
             fail(f"interrupted: {what} {jobs_text(done)}, the others are unchanged")
         except psycopg.Error as error:
@@ -235,24 +235,6 @@ def _warning(action: str) -> str:
         "requeue": " They go to the end of their queue and key; retry keeps their position.",
         "erase": " They are removed from the history too.",
     }.get(action, "")
-
-
-def _steps(
-    client: Client,
-    action: str,
-    search: JobSearch,
-    reason: str | None,
-    size: int,
-    dry_run: bool,
-    move: dict[str, Any],
-) -> Iterator[JobActions]:
-    """Runs each step in its own transaction, so that locks are held only briefly."""
-    after = None
-    while True:
-        step = client.act_on_jobs(action, search, reason, size, after, dry_run, **move)
-        yield step
-        if (after := step.next_after) is None:
-            return
 
 
 def say_more(page: FoundJobs) -> None:

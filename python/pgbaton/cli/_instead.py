@@ -22,6 +22,7 @@ MAX_TENANTS = 1000
 COMMANDS = {"erase": "delete --for-good"}
 """The words of an action after `pgbaton job`, unless they are its name."""
 OPTIONS = {
+    "fields": "payload",
     "states": "state",
     "tags": "tag",
     "job_type": "type",
@@ -35,18 +36,9 @@ def hint_at_other_action(client: Client, action: str, search: JobSearch) -> None
     """After a bulk action that found no job."""
     with suppress(NotPermitted):  # the role may operate the queue, but not monitor it
         for other, narrowed in other_actions(action, search):
-            if job_ids := _matches(client, narrowed):
+            if job_ids := client.find_jobs(narrowed, MAX_JOBS, max_calls=MAX_SEARCH_CALLS).job_ids:
                 _say_action(client, other, narrowed, client.list_jobs(job_ids))
                 return
-
-
-def _matches(client: Client, search: JobSearch) -> list[int]:
-    after = None
-    for _ in range(MAX_SEARCH_CALLS):
-        page = client.find_jobs(search, MAX_JOBS, after)
-        if page.job_ids or (after := page.next_after) is None:
-            break
-    return page.job_ids
 
 
 def _say_action(
@@ -64,6 +56,10 @@ def _say_action(
 
 
 def _option(name: str, value: Any) -> Iterator[str]:
+    if name == "fields":
+        value = [f"{path}={text}" for path, text in value.items()]
+    elif (name, value) == ("job_type", ""):
+        name, value = "untyped", True
     option = f"--{OPTIONS.get(name, name).replace('_', '-')}"
     for one in value if isinstance(value, list | tuple) else [value]:
         yield option
@@ -98,7 +94,7 @@ def hint_at_held_jobs(client: Client, search: JobSearch) -> None:
     """After a key or tenant was resumed: its retries keep their delay, and dead letters stay."""
     with suppress(NotPermitted):  # the role may operate the queue, but not monitor it
         for other, retrying in other_actions("retry", search):
-            jobs = client.list_jobs(client.find_jobs(retrying, MAX_JOBS).job_ids)
+            jobs = client.list_jobs(client.find_jobs(retrying, MAX_JOBS, max_calls=1).job_ids)
             if any(job.run_at and job.run_at > datetime.now(UTC) for job in jobs):
                 _say_action(client, other, retrying, jobs)
     hint_at_other_action(client, "reschedule", search)

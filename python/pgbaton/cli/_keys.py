@@ -13,7 +13,6 @@ from pgbaton._serde.arguments import JobSearch
 from pgbaton._util.text import printable
 from pgbaton.cli._causes import cause_lines
 from pgbaton.cli._errors import say
-from pgbaton.cli._filters import found
 from pgbaton.cli._io import AsJson, Dsn, Queue, TextClient, client_of, print_json, print_rows
 from pgbaton.cli._text import Count
 from pgbaton.errors import UnknownJob
@@ -52,7 +51,7 @@ def show(
         for states in [FINISHED] if info.policy == "fifo" else [UNFINISHED, FINISHED]:
             search = JobSearch(queue=queue, singleton_key=key, holds_key=False, states=states)
             if len(others) < history:
-                others += found(client, search, history - len(others), None, False).job_ids
+                others += client.find_jobs(search, history - len(others)).job_ids
         jobs = client.list_jobs([*(job for job in reversed(others) if job not in line), *line])
         lock = client.why_key_locked(queue, key)
         causes: list[WaitCause] = []

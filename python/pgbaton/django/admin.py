@@ -87,8 +87,9 @@ class JobAdmin(ModelAdmin):
             raise PermissionDenied
         options = [backend.get("OPTIONS", {}) for backend in our_backends()]
         databases = job_databases()
-        using = request.GET.get("database", "")
-        using = using if using in databases else databases[0]
+        using = request.GET.get("database", databases[0])
+        if using not in databases or any(len(values) > 1 for _, values in request.GET.lists()):
+            raise BadRequest("the database is unknown, or a parameter is repeated")
         context = {
             **self.admin_site.each_context(request),
             **(extra_context or {}),
@@ -151,5 +152,5 @@ def found(ours: Client, given: Any) -> tuple[list[ListedJob], str | None]:
         wanted["queue"] = queue
     if state := given.get("state"):
         wanted["states"] = [state]
-    page = ours.find_jobs(wanted, ROWS, given.get("after") or None)
+    page = ours.find_jobs(wanted, ROWS, given.get("after") or None, max_calls=1)
     return ours.list_jobs(page.job_ids), page.next_after

@@ -143,7 +143,8 @@ def test_one_of_several_databases(browser: Any, shop: Shop) -> None:
             assert connections["second"].connection is not None
             assert "<option selected>second</option>" in page
             assert [row[0] for row in rows(page)] == [str(job_id)]
-            text_of(browser.get(f"{JOBS}?database=none"))  # the first one
+            for wrong in ("database=none", "database=", "queue=a&queue=b", "state=a&state=b"):
+                assert browser.get(f"{JOBS}?{wrong}").status_code == 400
     finally:
         connections["second"].close()
         del connections["second"], connections.settings["second"]

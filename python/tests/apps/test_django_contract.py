@@ -202,6 +202,14 @@ def test_the_capacity_follows_the_pool(monkeypatch, caplog, pool, options, capac
     assert ("pool" in caplog.text) == ("capacity" in options)
 
 
+@pytest.mark.parametrize("flags", [["--backend=a", "--backend=b"], ["--worker-id", ""]])
+def test_a_repeated_or_empty_flag_is_refused(flags):
+    from django.core.management import CommandError, call_command
+
+    with pytest.raises(CommandError, match=f"argument {flags[0].partition('=')[0]}: "):
+        call_command("pgbaton_worker", "--burst", *flags)
+
+
 def test_flags_override_the_settings():
     from django.conf import settings
     from django.core.management import call_command

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -16,7 +17,7 @@ from outages import outage
 
 from pgbaton import Client
 from pgbaton._serde.json_text import read
-from pgbaton.cli._filters import contained
+from pgbaton.cli._filters import payload_conditions
 from pgbaton.cli._io import instant
 
 pytestmark = pytest.mark.slow
@@ -44,6 +45,7 @@ def test_job_list_filters_by_each_option(run: Command, client: Client) -> None:
         ("--state", "completed", "--state", "waiting"): [done, behind],
         ("--type", "letter"): [letter],
         ("--job-type", "letter"): [letter],
+        ("--untyped", "--queue", "mail"): [done],
         ("--tag", "slow", "--tag", "eu"): [letter],
         ("--key", "k"): [behind, failed],
         ("--singleton-key", "k", "--state", "waiting"): [behind],
@@ -80,7 +82,7 @@ def test_a_list_continues_until_it_has_found_enough(run: Command, client: Client
     """Although the server looks at some thousand jobs in one call."""
     first = client.enqueue_job("mail", {"n": "first"})
     client.enqueue_batch("mail", range(12_000))
-    assert client.find_jobs({"payload": {"n": "first"}}).job_ids == []
+    assert client.find_jobs({"payload": {"n": "first"}}, max_calls=1).job_ids == []
     assert ids(run, "--payload", "n=first") == [first]
 
 
@@ -181,18 +183,18 @@ def test_a_lost_connection_reports_the_progress_so_far(
 ) -> None:
     client.enqueue_batch("mail", range(1234))
     right = Client.act_on_jobs
-    steps = 0
 
-    def act(*given: Any, **more: Any) -> Any:
-        nonlocal steps
-        steps += not (more.get("dry_run") or given[6])
-        if steps == 2:
-            with outage(dsn):
-                return right(*given, **more)
-        return right(*given, **more)
+    with ExitStack() as stack:
 
-    monkeypatch.setattr(Client, "act_on_jobs", act)
-    said = run("job", "cancel", "--queue", "mail", "--yes")
+        def act(*given: Any, on_progress: Callable[[Any], None]) -> Any:
+            def note(total: Any) -> None:
+                on_progress(total)
+                stack.enter_context(outage(dsn))
+
+            return right(*given, on_progress=note)
+
+        monkeypatch.setattr(Client, "act_on_jobs", act)
+        said = run("job", "cancel", "--queue", "mail", "--yes")
     assert said.exit_code == 1
     assert "cancelled 500 jobs before it failed. The step in progress may" in said.stderr
     assert "The others are unchanged." in said.stderr
@@ -232,22 +234,21 @@ def test_an_invalid_job_selection_is_a_usage_error(
 @pytest.mark.parametrize(
     ("text", "value"),
     [
-        ("a=1", {"a": 1}),
-        ("a.b=true", {"a": {"b": True}}),
-        ("a=x y", {"a": "x y"}),
         ('a="1"', {"a": "1"}),
-        ("a=", {"a": ""}),
-        ("a=b=c", {"a": "b=c"}),
+        ("a.b=[true]", {"a": {"b": [True]}}),
+        ('a=""', {"a": ""}),
         ('{"a": "b=c"}', {"a": "b=c"}),
         ('["a=b"]', ["a=b"]),
         ("17", 17),
-        ('""', ""),
     ],
 )
-def test_payload_filter_syntax(text: str, value: object) -> None:
-    assert read(contained(text)) == value
-    with pytest.raises(typer.BadParameter):
-        contained("neither")
+def test_json_in_a_payload_filter(text: str, value: object) -> None:
+    assert read(payload_conditions([text])["payload"]) == value
+
+
+@pytest.mark.parametrize("value", ["1", "true", "x y", "b=c", "[urgent] mail"])
+def test_a_field_in_a_payload_filter(value: str) -> None:
+    assert payload_conditions([f"a.b={value}"]) == {"fields": {"a.b": value}, "payload": None}
 
 
 def test_numbers_of_a_payload_stay_exact(run: Command, client: Client) -> None:

@@ -32,7 +32,11 @@ SIGNATURES = """
     from pg_catalog.pg_proc as p
     where p.pronamespace = 'pgbaton'::regnamespace
 """
-AS_TAGS = {name: ["tenant"] for name in ("enqueue_job", "enqueue_batch", "publish")}
+ONLY_IN_PYTHON = {
+    **{name: ["tenant"] for name in ("enqueue_job", "enqueue_batch", "publish")},
+    **{name: ["max_calls"] for name in ("find_jobs", "find_blocked_keys")},
+    "act_on_jobs": ["max_calls", "on_progress"],
+}
 OTHER_MAJORS = {b.major: b for b in find_bindirs() if b.major != default_bindir().major}
 
 
@@ -101,7 +105,7 @@ def vars_of(kind: type) -> dict[str, Callable[..., Any]]:
 
 def parameters_of(method: Callable[..., Any]) -> dict[str, inspect.Parameter]:
     """Those that are sent under their own name."""
-    own = ["self", *AS_TAGS.get(method.__name__, [])]
+    own = ["self", *ONLY_IN_PYTHON.get(method.__name__, [])]
     return {n: p for n, p in inspect.signature(method).parameters.items() if n not in own}
 
 
@@ -133,8 +137,10 @@ def test_docstrings_name_every_parameter_with_its_default(functions: dict[str, F
         described = dict(
             re.findall(r"^    (\w+) \(\S.*?\): (.*?)(?=^    \w+ \(|^$|\Z)", doc, re.M | re.S)
         )
-        assert list(described) == functions[name].parameters + AS_TAGS.get(name, []), name
+        assert list(described) == functions[name].parameters + ONLY_IN_PYTHON.get(name, []), name
         for parameter, default in functions[name].defaults.items():
+            if parameter == "max_rows" and "max_calls" in described:
+                default = "all"  # the client follows the cursor
             spoken = {
                 "00:00:01": "1 second",
                 "00:00:05": "5 seconds",

@@ -101,6 +101,7 @@ KINDS: dict[str, tuple[Any, list[Any]]] = {
         {"queue": "a"},
         ["ab", 5, ["a"], {"ids": 5}, {"states": "failed"}, {"ended_after": date(2030, 1, 1)}],
     ),
+    "Callable[[JobActions], object]": (print, ["ab", 5]),
     "JobFilter": ({"job_type": "a"}, ["ab", 5, ["a"], {"failed_after": date(2030, 1, 1)}]),
 }
 OTHER_NAMES = {

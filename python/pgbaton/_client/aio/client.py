@@ -16,6 +16,7 @@ from pgbaton._client.aio.operator import OperatorCalls
 from pgbaton._client.aio.outcomes import OutcomeCalls
 from pgbaton._client.aio.producer import ProducerCalls
 from pgbaton._client.aio.queue import QueueCalls
+from pgbaton._client.aio.search import SearchCalls
 from pgbaton._client.aio.streams import Streams  # async only
 from pgbaton._client.aio.worker import WorkerCalls
 from pgbaton._connection.policy import Dsn, check_dsn
@@ -36,6 +37,7 @@ class AsyncClient(
     OperatorCalls,
     MonitorCalls,
     OutcomeCalls,
+    SearchCalls,
 ):
     """Calls pgbaton in one database.
 

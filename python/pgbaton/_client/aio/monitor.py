@@ -9,14 +9,12 @@ from pgbaton._client.aio.caller import Caller
 from pgbaton._client.calls import unchanged
 from pgbaton._serde.arguments import (
     Interval,
-    JobSearch,
     Json,
     Name,
     boolean,
     integer,
     integers,
     interval,
-    job_filter,
     name_text,
     text,
     texts,
@@ -27,7 +25,6 @@ from pgbaton.models import (
     ExpiryStat,
     FifoStat,
     Finding,
-    FoundJobs,
     HealthCheck,
     JobAttempt,
     JobDeadline,
@@ -187,66 +184,6 @@ class MonitorCalls(Caller):
                 current_state, current_retry_count, blocked_duration, is_paused.
         """
         return await self._rows(FifoStat, "fifo_stats", {}, queue=text(queue))
-
-    async def find_jobs(
-        self,
-        filter: JobSearch | None = None,
-        max_rows: int | None = None,
-        after: str | None = None,
-        oldest_first: bool | None = None,
-    ) -> FoundJobs:
-        """Ids of the live or finished jobs that match a filter, up to max_rows (at most 10,000),
-        newest or oldest first, by time of enqueue.
-
-        A search for dead letters only (states ["failed"]) is ordered by time of failure. A
-        search for a singleton_key with only finished or failed states is in the order in which
-        the jobs ran, and reads all jobs of the key.
-
-        One call examines at most about 10,000 ranges of jobs, or about 4,000 jobs when each must
-        be read (for error, cause, payload, text, holds_key, attempts or enqueue time), and
-        returns what it has found so far. A search for a key uses an index, but may scan for the
-        live jobs of a key that has more than 4,000 stored ones.
-
-        With created_after, created_before or ended_before, a call also reads each live span.
-        Ordering by time reads one job in 32 among the next 12,288 ids, and those of them that
-        were enqueued between the jobs of the page. It looks up to 250,000 ids far in an upgraded
-        database, and in a list that was continued from a job id.
-
-        next_after: pass it as after to continue; None when there are no more.
-
-        Raises UnknownQueue, psycopg.errors.InvalidDatetimeFormat or
-        psycopg.errors.InvalidParameterValue.
-
-        Args:
-            filter (JobSearch): all of its keys must match: ids; queue; states (any of them;
-                failed means dead letters, given_up means failed jobs that were discarded or
-                passed their retention, and expired means jobs that missed their deadline);
-                job_type; tags (all of them); singleton_key; worker_id (of the last claim); error
-                (substring of the last error, ignoring case); cause (of the last error, see
-                failure_causes); payload (JSON that the payload contains); text (substring of the
-                key, type, last message or payload, ignoring case); holds_key (True or False);
-                created_after, created_before, ended_after, ended_before (timestamps; for a dead
-                letter, ended means failed); min_attempts (at least so many); lost_lease (whether
-                an attempt was taken from its worker). Default {}.
-            max_rows (int): the most rows to return. Default 50.
-            after (str): next_after of the previous call, with the same filter; None for the
-                first call. Except among dead letters, a job id continues from that job's place
-                in the list. If the job was deleted, earlier jobs can be repeated.
-            oldest_first (bool): whether the oldest job comes first, instead of the newest.
-                Default false.
-
-        Returns:
-            FoundJobs: with the fields job_ids, next_after.
-        """
-        return await self._row(
-            FoundJobs,
-            "find_jobs",
-            {},
-            filter=job_filter(filter),
-            max_rows=integer(max_rows),
-            after=text(after),
-            oldest_first=boolean(oldest_first),
-        )
 
     async def findings(
         self, queue: str | None = None, with_checks: bool | None = None

@@ -14,7 +14,6 @@ from pgbaton._serde.arguments import (
     Default,
     Interval,
     JobFilter,
-    JobSearch,
     Json,
     Name,
     boolean,
@@ -38,8 +37,6 @@ from pgbaton.models import (
     CancelOutcome,
     DeadJob,
     FailureCause,
-    FoundJobs,
-    JobActions,
     PausedKeyInfo,
     ScheduleInfo,
     ScheduleOutcome,
@@ -49,70 +46,6 @@ from pgbaton.models import (
 
 class OperatorCalls(Caller):
     """Each method converts its arguments, calls its function and reads the result."""
-
-    async def act_on_jobs(
-        self,
-        action: str,
-        filter: JobSearch,
-        reason: str | None = None,
-        max_rows: int | None = None,
-        after: str | None = None,
-        dry_run: bool | None = None,
-        run_at: datetime | None = None,
-        priority: int | None = None,
-    ) -> JobActions:
-        """Applies an action to the jobs that match a find_jobs filter, oldest first, and returns
-        how many it changed.
-
-        The audit log records each call with its filter and reason.
-
-        done: how many jobs it changed or, with dry_run, would change.
-
-        passed_over: jobs that were changed concurrently, or for which the single-job call would
-        refuse the action because of the queue's policy, a deadline or a dependency.
-
-        next_after: pass it as after to continue; None when there are no more. The calls together
-        cover the jobs that matched at the first one and still do, once each; jobs that are
-        enqueued or fail later are left alone.
-
-        Raises UnknownQueue, NotPermitted, TooManyLanes (prioritize: too many lanes),
-        psycopg.errors.NullValueNotAllowed, psycopg.errors.InvalidDatetimeFormat or
-        psycopg.errors.InvalidParameterValue (also for an argument that belongs to another
-        action).
-
-        Args:
-            action (str): retry (failed jobs, as retry_job; the filter may set extra_attempts,
-                default 1), skip (failed jobs, as skip_job), requeue (failed jobs, as
-                requeue_dead_job), reschedule (unclaimed, delayed or retrying jobs, as
-                reschedule_job: to run_at), prioritize (the same jobs, as change_priority: to
-                priority), cancel (live jobs that have not failed, as cancel_jobs), delete (jobs
-                that are not running, as delete_job) or erase (failed and finished jobs, as
-                delete_jobs). Jobs in other states are unchanged.
-            filter (JobSearch): as for find_jobs. It needs at least one condition; an empty list
-                or payload does not count.
-            reason (str): for the audit log.
-            max_rows (int): the most jobs that one call handles, 1 to 1,000. Default 100.
-            after (str): next_after of the previous call, with the same arguments; None for the
-                first call.
-            dry_run (bool): only counts the jobs, and allows max_rows up to 10,000. Default
-                false.
-            run_at (datetime): for reschedule; None is now. It needs a time zone.
-            priority (int): for prioritize, which needs one.
-
-        Returns:
-            JobActions: with the fields done, passed_over, next_after.
-        """
-        return await self._row(
-            JobActions,
-            "act_on_jobs",
-            {"action": text(action), "filter": job_filter(filter)},
-            reason=text(reason),
-            max_rows=integer(max_rows),
-            after=text(after),
-            dry_run=boolean(dry_run),
-            run_at=instant(run_at),
-            priority=integer(priority),
-        )
 
     async def blocked_jobs(
         self, queue: str | None = None, max_rows: int | None = None
@@ -424,48 +357,6 @@ class OperatorCalls(Caller):
         """
         return await self._rows(
             FailureCause, "failure_causes", {}, queue=text(queue), max_jobs=integer(max_jobs)
-        )
-
-    async def find_blocked_keys(
-        self,
-        queue: str | None = None,
-        key_part: str | None = None,
-        max_rows: int | None = None,
-        after: str | None = None,
-    ) -> FoundJobs:
-        """Ids of the jobs that block a key in a queue (None for all), up to max_rows (at most
-        1,000): first failed jobs, longest blocked first, then jobs that await a retry, soonest
-        first.
-
-        Pass the ids to list_blocked_keys for the columns of blocked_keys. For paused keys, see
-        list_paused_keys.
-
-        One call examines 1,000 dead letters of each queue that has keys, and 1,000 delayed jobs.
-
-        job_ids: may be fewer than max_rows, even none, although there are more.
-
-        next_after: pass it as after to continue; None when there are no more.
-
-        Raises UnknownQueue or psycopg.errors.InvalidParameterValue.
-
-        Args:
-            queue (str): only this queue; None for all.
-            key_part (str): only keys that contain this text.
-            max_rows (int): the most rows to return. Default 50.
-            after (str): next_after of the previous call, with the same arguments; None for the
-                first call.
-
-        Returns:
-            FoundJobs: with the fields job_ids, next_after.
-        """
-        return await self._row(
-            FoundJobs,
-            "find_blocked_keys",
-            {},
-            queue=text(queue),
-            key_part=text(key_part),
-            max_rows=integer(max_rows),
-            after=text(after),
         )
 
     async def get_blocked_keys(self, queue: str) -> list[str]:
@@ -835,10 +726,11 @@ class OperatorCalls(Caller):
 
         Args:
             queue (str): the queue's name.
-            filter (JobFilter): all of its keys must match: job_type; tags (all of them);
-                singleton_key; error (substring of the last message); failed_after, failed_before
-                (timestamps); payload (JSON that the payload contains). Its key extra_attempts
-                (default 1) applies to each job. Default {}.
+            filter (JobFilter): all of its keys must match, and none may be None or empty:
+                job_type ("" for jobs without one); tags (all of them); singleton_key; error
+                (substring of the last message); failed_after, failed_before (timestamps);
+                payload (JSON that the payload contains). Its key extra_attempts (default 1)
+                applies to each job. Default {}.
 
         Returns:
             int: how many.

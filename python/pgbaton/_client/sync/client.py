@@ -16,6 +16,7 @@ from pgbaton._client.sync.operator import OperatorCalls
 from pgbaton._client.sync.outcomes import OutcomeCalls
 from pgbaton._client.sync.producer import ProducerCalls
 from pgbaton._client.sync.queue import QueueCalls
+from pgbaton._client.sync.search import SearchCalls
 from pgbaton._client.sync.worker import WorkerCalls
 from pgbaton._connection.policy import Dsn, check_dsn
 from pgbaton._serde.arguments import argument
@@ -34,6 +35,7 @@ class Client(
     OperatorCalls,
     MonitorCalls,
     OutcomeCalls,
+    SearchCalls,
 ):
     """Calls pgbaton in one database.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from argparse import BooleanOptionalAction
+from argparse import Action, ArgumentError, BooleanOptionalAction
 from datetime import timedelta
 from typing import Any
 
@@ -46,6 +46,15 @@ class _Default(int):
     """A default that gives way to the settings and the pool size, unlike a typed value."""
 
 
+class _Once(Action):
+    """Stores an option's value. argparse would keep the last of several."""
+
+    def __call__(self, parser: Any, namespace: Any, values: Any, option_string: Any = None) -> None:
+        if getattr(namespace, self.dest) is not self.default or values == "":
+            raise ArgumentError(self, "it is repeated or empty")
+        setattr(namespace, self.dest, values)
+
+
 def _flag(name: str) -> str:
     return f"--{name.replace('_', '-')}"
 
@@ -62,6 +71,7 @@ class Command(BaseCommand):
     help = "Runs tasks until SIGTERM or SIGINT; a second signal stops it immediately."
 
     def add_arguments(self, parser: CommandParser) -> None:
+        parser.register("action", None, _Once)
         parser.add_argument("--backend", default="default", help="alias in the setting TASKS")
         parser.add_argument(
             "--queue", action="append", metavar="NAME", help="only this one; may be repeated"
