@@ -49,18 +49,12 @@ begin
         coalesce(d.error, (
             select r.last_error from pgbaton.job_report as r where d.kind = 'failed' and r.job_id = d.job_id
         )),
-        d.advice, a.action, case
-            when a.action in ('set_queue_limits', 'set_tenant_limits')
-                then pgbaton._keeping_limits(d.queue, a.arguments)
-            else a.arguments
-        end,
-        coalesce(d.actions - 0, '[]')
+        d.advice, d.actions -> 0 ->> 'action', d.actions -> 0 -> 'arguments', coalesce(d.actions - 0, '[]')
     from (
         -- Several of the jobs can share a cause, such as a limit of their queue.
         select distinct on (c.queue, c.headline) c.* from unnest(v_causes) with ordinality as c
         order by c.queue, c.headline, c.ordinality
     ) as d
-    cross join lateral (select d.actions -> 0 ->> 'action', d.actions -> 0 -> 'arguments') as a (action, arguments)
     order by d.ordinality;
 end;
 $$;

@@ -1,8 +1,9 @@
 -- Stops claims of the key's jobs until resume_key. Running jobs may finish, and new jobs are still accepted.
+-- Returns false if it was paused already.
 -- queue: one with the policy fifo, singleton or stately.
 -- Raises PB001, PB003 (the queue's policy keeps no order), 22004 or 22023.
 create or replace function pgbaton.pause_key(queue text, singleton_key text)
-returns void
+returns boolean
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
 set plan_cache_mode = force_generic_plan
@@ -30,6 +31,8 @@ begin
             );
         end if;
         perform pgbaton._audit('pause_key', queue, null, singleton_key, null);
+        return true;
     end if;
+    return false;
 end;
 $$;

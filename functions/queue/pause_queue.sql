@@ -1,7 +1,7 @@
 -- Stops claims from the queue until resume_queue. Running jobs may finish, and new jobs are still accepted.
--- Raises PB001 or 22004.
+-- Returns false if it was paused already. Raises PB001 or 22004.
 create or replace function pgbaton.pause_queue(queue text)
-returns void
+returns boolean
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
 as $$
@@ -12,6 +12,8 @@ begin
     update pgbaton.queue as q set is_paused = true where q.id = v_queue.id and q.is_paused <> true;
     if found then
         perform pgbaton._audit_change('pause_queue', queue, null, 'queue paused');
+        return true;
     end if;
+    return false;
 end;
 $$;

@@ -1,10 +1,10 @@
 -- Stops claims of a tenant's jobs for some time. Running jobs may finish, and new jobs are still accepted. It never
--- shortens a pause; resume_tenant ends one.
+-- shortens a pause; resume_tenant ends one. Returns false if a longer pause was in force.
 -- duration: how long, at most 31 days.
 -- Sends the warning 01B03 if it misses ready jobs because they were enqueued before set_tenant_mode.
 -- Raises PB001, PB003 (the queue has no tenants), PB009, 22004 or 22023.
 create or replace function pgbaton.pause_tenant(queue text, tenant text, duration interval)
-returns void
+returns boolean
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
 set plan_cache_mode = force_generic_plan
@@ -14,6 +14,7 @@ set jit = off
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
+    v_is_longer boolean;
 begin
     perform pgbaton._require_action(v_queue, 'operate'), pgbaton._check_tenant(v_queue, tenant);
     if (duration > '0' and duration <= '31 days') is not true then
@@ -22,7 +23,8 @@ begin
             message = format('duration of %s is out of range', coalesce(duration::text, 'null')),
             hint = 'Pass an interval above 0, at most 31 days.';
     end if;
-    perform pgbaton._add_timed_pause(v_queue, tenant, duration, null);
+    v_is_longer := pgbaton._add_timed_pause(v_queue, tenant, duration, null);
     perform pgbaton._warn_of_older_jobs(v_queue, tenant);
+    return v_is_longer;
 end;
 $$;

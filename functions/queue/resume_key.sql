@@ -1,6 +1,7 @@
--- Resumes a key after pause_key. Raises PB001, PB003 (the queue's policy keeps no order), 22004 or 22023.
+-- Resumes a key after pause_key. Returns false if it was not paused.
+-- Raises PB001, PB003 (the queue's policy keeps no order), 22004 or 22023.
 create or replace function pgbaton.resume_key(queue text, singleton_key text)
-returns void
+returns boolean
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
 set plan_cache_mode = force_generic_plan
@@ -29,8 +30,10 @@ begin
             perform pgbaton._add_key_events(array[v_queue.id], array[singleton_key]);
         end if;
         perform pgbaton._audit('resume_key', queue, null, singleton_key, null);
+        return true;
     elsif not pgbaton._is_read_committed() then
         perform pgbaton._require_pauses_seen(array[v_queue.id], array[singleton_key]);
     end if;
+    return false;
 end;
 $$;

@@ -1,6 +1,7 @@
--- Resumes a queue after pause_queue, or after a timed pause that a worker asked for. Raises PB001 or 22004.
+-- Resumes a queue after pause_queue, or after a timed pause that a worker asked for. Returns false if there was none.
+-- Raises PB001 or 22004.
 create or replace function pgbaton.resume_queue(queue text)
-returns void
+returns boolean
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
 set plan_cache_mode = force_generic_plan
@@ -19,6 +20,8 @@ begin
     if found or v_had_timed_pause then
         perform pgbaton._audit_change('resume_queue', queue, null, 'queue resumed');
         perform pgbaton._wake_all_lanes(v_queue.id);
+        return true;
     end if;
+    return false;
 end;
 $$;

@@ -1,9 +1,10 @@
 -- Ends the pause of a tenant, whether an operator or a worker began it. Jobs that were deferred keep their run_at.
+-- Returns false if it was not paused.
 -- Waits for other calls that change the queue, and for its claims in progress. A queue with limits then starts no job
 -- until the transaction ends.
 -- Raises PB001, PB003 (the queue has no tenants), PB009, 22004, 22023 or 40001.
 create or replace function pgbaton.resume_tenant(queue text, tenant text)
-returns void
+returns boolean
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
 set plan_cache_mode = force_generic_plan
@@ -17,7 +18,7 @@ declare
 begin
     perform pgbaton._check_tenant(v_queue, tenant);
     if pgbaton._is_read_committed() and not exists (select from pgbaton._paused_until(v_queue.id, tenant, v_now)) then
-        return;
+        return false;
     end if;
     perform pgbaton._lock_tenant_limits(v_queue);
     delete from pgbaton.timed_pause as p
@@ -26,6 +27,8 @@ begin
         perform pgbaton._reopen_tenants(v_queue.id, tenant);
         perform pgbaton._wake_queues(array[v_queue.id]);
         perform pgbaton._audit_change('resume_tenant', queue, tenant, format('tenant "%s" resumed', tenant));
+        return true;
     end if;
+    return false;
 end;
 $$;

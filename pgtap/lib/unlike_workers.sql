@@ -68,9 +68,9 @@ begin
     end if;
     perform tap.take_labels('q');
     if scope = 'tenant' then
-        perform pgbaton.set_tenant_limits('q', max_running => max_running);
+        perform pgbaton.set_tenant_limits('q', max_running => max_running, reset => '{all}');
     else
-        perform pgbaton.set_queue_limits('q', max_running => max_running);
+        perform pgbaton.set_queue_limits('q', max_running => max_running, reset => '{all}');
     end if;
 end;
 $$;

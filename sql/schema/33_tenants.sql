@@ -98,14 +98,18 @@ create table pgbaton.tenant_limit (
     rate_count integer,
     rate_interval interval,
     tenant text collate "C" not null,
+    inherits_max_running boolean not null default false,
+    inherits_rate boolean not null default false,
     constraint tenant_limit_pkey primary key (queue_id, tenant)
 );
-comment on table pgbaton.tenant_limit is 'The limits of tenants. A tenant''s own row replaces the default as a whole.';
+comment on table pgbaton.tenant_limit is 'The limits of tenants. A tenant''s row also has those that it inherits.';
 comment on column pgbaton.tenant_limit.queue_id is 'Its queue.';
 comment on column pgbaton.tenant_limit.max_running is 'How many of its jobs may be leased.';
 comment on column pgbaton.tenant_limit.rate_count is 'How many may start within rate_interval.';
 comment on column pgbaton.tenant_limit.rate_interval is 'The length of the sliding window.';
 comment on column pgbaton.tenant_limit.tenant is 'Its tenant; empty for the default of the queue.';
+comment on column pgbaton.tenant_limit.inherits_max_running is 'Whether max_running is a copy of the default''s.';
+comment on column pgbaton.tenant_limit.inherits_rate is 'Whether the rate is a copy of the default''s.';
 
 -- has_rate_limit: whether any tenant has a rate.
 create index tenant_limit_rate_idx on pgbaton.tenant_limit (queue_id) where rate_count is not null;

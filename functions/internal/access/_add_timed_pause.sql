@@ -1,7 +1,8 @@
 -- Pauses a tenant (empty: the whole queue) and audits that, unless it is already paused for at least as long.
 -- job_id: the job whose outcome asked for it. Never waits for another transaction to end.
+-- Returns false if it adds none.
 create or replace function pgbaton._add_timed_pause(queue pgbaton.queue, tenant text, duration interval, job_id bigint)
-returns void
+returns boolean
 language plpgsql volatile
 as $$
 declare
@@ -16,7 +17,7 @@ begin
         -- An old snapshot may show a pause that was ended since.
         select p.ends_at from pgbaton._paused_until(queue.id, tenant, v_now) as p where pgbaton._is_read_committed()
     ), v_now) then
-        return;
+        return false;
     end if;
     if job_id is not null then
         select p.snoozed_since, case when p.ends_at <= v_now then p.paused_at else p.previous_at end
@@ -43,5 +44,6 @@ begin
     else
         perform pgbaton._audit(v_action, queue.name, job_id, null, v_reason);
     end if;
+    return true;
 end;
 $$;

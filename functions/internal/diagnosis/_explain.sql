@@ -21,16 +21,7 @@ begin
         f.headline, nullif(concat_ws(' ', s.change, coalesce(e.cause, f.cause), s.value), ''),
         coalesce(e.error, f.error),
         nullif(concat_ws(' ', case when e.cause is not null then f.cause end, f.detail), ''),
-        coalesce(e.advice, f.advice) || case
-            when r.sets_limits and not pgbaton._may_see_changes(f.queue)
-                then ' Repeat the other limits, or they are removed.'
-            else ''
-        end,
-        coalesce(e.action, f.action),
-        case
-            when r.sets_limits and pgbaton._may_see_changes(f.queue) then pgbaton._keeping_limits(f.queue, r.arguments)
-            else r.arguments
-        end
+        coalesce(e.advice, f.advice), coalesce(e.action, f.action), r.arguments
     from unnest(findings) with ordinality as f
     left join pgbaton._health_finding_kinds() as k on k.kind = f.kind
     left join explanations as e on e.number = f.ordinality
@@ -38,9 +29,8 @@ begin
     cross join lateral (
         select
             case when e.is_urgent then 'critical' else coalesce(f.severity, k.severity) end,
-            case when e.action is null then f.arguments else e.arguments end,
-            coalesce(e.action, f.action) in ('set_queue_limits', 'set_tenant_limits')
-    ) as r (severity, arguments, sets_limits)
+            case when e.action is null then f.arguments else e.arguments end
+    ) as r (severity, arguments)
     where f.is_alert or not exists (
         select from unnest(findings) as o
         where (o.queue = f.queue) is not false and (

@@ -72,8 +72,9 @@ begin
             and (v_finding.subject @> '{"has_overload": true}' or pgbaton._is_overload(error))
         then
             v_change := pgbaton._latest_change(v_finding.queue, at, '{set_queue_limits}', null);
-            v_has_rate := pgbaton._may_see_changes(v_finding.queue)
-                and pgbaton._limit_arguments(v_finding.queue_id, null) ? 'rate_count';
+            v_has_rate := pgbaton._may_see_changes(v_finding.queue) and exists (
+                select from pgbaton.queue_limit as l where l.queue_id = v_finding.queue_id and l.kind = 'rate'
+            );
             if v_has_rate and v_change.at > at - interval '1 hour' then
                 advice := v_change.sentence || ' Wait for that to take effect, and retry nothing early.';
                 action := 'job_type_stats';

@@ -5,6 +5,8 @@ create or replace function pgbaton._setting_behind(
 )
 language plpgsql stable
 as $$
+declare
+    v_is_rate constant boolean := finding.subject ->> 'hold' like '% rate';
 begin
     select c.at, c.sentence into changed_at, change
     from (
@@ -16,14 +18,20 @@ begin
     cross join lateral pgbaton._latest_change(finding.queue, _setting_behind.at, array[s.action], s.setting) as c
     where s.kind = finding.kind;
     if finding.kind = 'limit' and change is null and pgbaton._may_see_changes(finding.queue) then
-        select 'The limit is ' || case
-            when finding.subject ->> 'hold' like '% rate' then (l.limits ->> 'rate_count') || ' in '
-                || pgbaton._duration_text((l.limits ->> 'rate_interval')::interval)
-            else (l.limits ->> 'max_running') || ' at once'
-        end || '.'
+        select 'The limit is ' || l.size || coalesce(' in ' || pgbaton._duration_text(l.refill), ' at once') || '.'
         into value
         from pgbaton.queue as q
-        cross join lateral pgbaton._limit_arguments(q.id, finding.subject ->> 'tenant') as l (limits)
+        cross join lateral (
+            select n.size, n.refill from pgbaton.queue_limit as n
+            where n.queue_id = q.id and not finding.subject ? 'tenant'
+                and n.kind = case when v_is_rate then 'rate'::pgbaton.limit_kind else 'running' end
+            union all
+            select
+                case when v_is_rate then t.rate_count else t.max_running end,
+                case when v_is_rate then t.rate_interval end
+            from pgbaton._tenant_limit(q.id, finding.subject ->> 'tenant') as t
+            where finding.subject ? 'tenant'
+        ) as l
         where q.name = finding.queue;
     end if;
 end;

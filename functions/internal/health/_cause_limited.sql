@@ -98,8 +98,11 @@ begin
             if not found then
                 return null;
             end if;
-            v_cause.advice := case when v_limit.tenant = '' then
-                'That is the queue''s default; no limits are set under this tenant''s name.'
+            v_cause.advice := case
+                when v_limit.tenant = ''
+                    then 'That is the queue''s default; no limits are set under this tenant''s name.'
+                when case hold when 'tenant rate' then v_limit.inherits_rate else v_limit.inherits_max_running end
+                    then 'That is the queue''s default.'
             end;
             v_cause.headline := format('Tenant "%s" has reached its %s', v_tenant, case hold
                 when 'tenant rate'
@@ -136,12 +139,7 @@ begin
     end case;
     if hold in ('key rate', 'queue rate', 'queue concurrency') then
         v_cause.sentence := v_cause.sentence
-            || format(' Call pgbaton.set_queue_limits(%L, …) to change the limit.', queue.name)
-            || concat((
-                select ' Repeat the other limits of the queue, or the call removes them.' from pgbaton.queue_limit as l
-                where l.queue_id = queue.id and (l.kind, l.size) <> ('key', 1)
-                having count(*) > 1
-            ));
+            || format(' Call pgbaton.set_queue_limits(%L, …) to change the limit.', queue.name);
     end if;
     return v_cause;
 end;

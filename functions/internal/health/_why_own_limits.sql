@@ -5,9 +5,10 @@ language plpgsql stable
 as $$
 begin
     return (
-        select format('The tenant also has limits of its own: %s.', concat_ws(
-            ' and ', l.max_running || ' at once', l.rate_count || ' per ' || l.rate_interval
-        ))
+        select 'The tenant also has limits of its own: ' || nullif(concat_ws(
+            ' and ', case when not l.inherits_max_running then l.max_running || ' at once' end,
+            case when not l.inherits_rate then l.rate_count || ' per ' || l.rate_interval end
+        ), '') || '.'
         from pgbaton._tenant_limit(queue_id, tenant) as l
         where l.tenant <> ''
     );

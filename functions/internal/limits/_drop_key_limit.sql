@@ -12,7 +12,7 @@ begin
         raise exception using
             errcode = 'PB003',
             message = format('queue "%s" has per-key limits, which depend on its policy', queue.name),
-            hint = 'Call pgbaton.set_queue_limits() without key_limit and key_rate_count first.';
+            hint = 'Reset key_limit and key_rate_count with pgbaton.set_queue_limits() first.';
     end if;
     delete from pgbaton.queue_limit as l where l.queue_id = _drop_key_limit.queue.id and l.kind = 'key';
     update pgbaton.queue as q

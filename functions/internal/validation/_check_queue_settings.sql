@@ -9,7 +9,7 @@ begin
     then
         raise exception using
             errcode = case when queue.name is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
-            message = format('queue name %s is not valid', coalesce(quote_literal(queue.name), 'null')),
+            message = format('queue name %s is not valid', coalesce(pgbaton._quoted(queue.name), 'null')),
             hint = 'Use 1 to 63 bytes without control characters. The names . and .. cannot be used in a URL path.';
     end if;
     if queue.policy is null or queue.on_exhausted is null or queue.retry_delay is null or queue.retry_backoff is null

@@ -21,7 +21,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('%s_count of %s is out of range', prefix, count),
-            hint = format('Pass 1 to %s, or null for no rate limit.', most);
+            hint = format('Pass 1 to %s, or reset it for no rate limit.', most);
     end if;
     if per <= '0' or per > '31 days' then
         raise exception using
@@ -33,7 +33,9 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('%1$s_burst of %2$s is not a positive divisor of %3$s', prefix, burst, count),
-            hint = format('Pass a number that divides %s_count, so that bursts fill the interval evenly.', prefix);
+            hint = format(
+                'Pass a %1$s_burst that divides %1$s_count, or reset it.', prefix
+            );
     end if;
 end;
 $$;

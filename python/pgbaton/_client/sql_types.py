@@ -60,6 +60,7 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "key_rate_count": "integer",
         "key_rate_interval": "interval",
         "key_rate_burst": "integer",
+        "reset": "text[]",
     },
     "set_setting": {"name": "text", "value": "text", "queue": "text"},
     "set_tenant_limits": {
@@ -68,6 +69,8 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "max_running": "integer",
         "rate_count": "integer",
         "rate_interval": "interval",
+        "reset": "text[]",
+        "unlimited": "text[]",
     },
     "set_tenant_mode": {"queue": "text", "enabled": "boolean"},
     "update_queue": {
@@ -86,6 +89,8 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "description": "text",
         "longest_wait": "interval",
         "max_lost_leases": "integer",
+        "reset": "text[]",
+        "unlimited": "text[]",
     },
     "declare_schedule": {
         "name": "text",

@@ -22,11 +22,12 @@ NAMED = (
 """The functions with a command that the hints of errors name. Calls of others stay as they are."""
 COMMANDS = {function: _actions.COMMANDS[function][0] for function in NAMED}
 NEED_OPTIONS = {"set_queue_limits", "update_queue"}
-"""Without options their commands do nothing or, like `queue limit`, remove all limits."""
+"""Without options their commands change nothing."""
 OPTIONS = {
     "on_duplicate => 'skip'": "--skip-duplicates",
     "on_duplicate => 'replace'": "--replace-duplicates",
     "force => true": "--force",
+    "reset => '{all}'": "--reset all",
 }
 # An argument as format() writes it. Lengths are bounded, because a hint may quote long,
 # arbitrary text.
@@ -35,7 +36,7 @@ ARGUMENT = rf" ?(?:{LITERAL}|[\w…%$]{{1,63}})"
 CALL = re.compile(rf"\b(?:pgbaton\.)?(\w{{1,63}})\(((?:{ARGUMENT}(?:,{ARGUMENT}){{0,4}})?)\)")
 ONE_ID = re.compile(r"\(job_ids => array\[(\d{1,19})\]\)")
 ADVICE = re.compile(
-    "|".join([CALL.pattern, rf"\b(?:pgbaton\.)?(\w{{1,63}}){ONE_ID.pattern}", *OPTIONS])
+    "|".join([CALL.pattern, rf"\b(?:pgbaton\.)?(\w{{1,63}}){ONE_ID.pattern}", *map(re.escape, OPTIONS)])
 )
 """One pattern, so that nothing is replaced inside the arguments of a call."""
 ESCAPE = re.compile(r"\\(?:u([0-9a-f]{4})|\\)")

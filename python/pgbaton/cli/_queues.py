@@ -8,13 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
-from pgbaton._client.sync.prior_state import (
-    is_already,
-    queue_limits,
-    queue_settings,
-)
-from pgbaton._serde.arguments import DEFAULT
-from pgbaton._util.text import suggested
+from pgbaton._util.text import quoted, suggested
 from pgbaton.cli._errors import fail
 from pgbaton.cli._instead import hint_at_held_jobs, hint_at_other_pauses
 from pgbaton.cli._io import (
@@ -30,12 +24,19 @@ from pgbaton.cli._io import (
     print_rows,
     print_unchanged,
     say_if_full,
+    transaction_of,
 )
-from pgbaton.cli._limit_options import limits_text, say_former_limits
+from pgbaton.cli._setting_options import Reset, argument_names, readable, report, stored_values
 from pgbaton.cli._tenants import tenants
 from pgbaton.cli._text import seconds
+from pgbaton.client import Client
 from pgbaton.models import OnExhausted, QueueHistoryPoint, QueueInfo, QueuePolicy
 
+SETTINGS = (
+    "policy", "on_exhausted", "max_attempts", "retry_delay", "retry_backoff", "retry_delay_max",
+    "backoff_schedule", "lease", "retention", "dead_letter_retention", "max_lanes", "description",
+    "longest_wait", "max_lost_leases",
+)  # fmt: skip
 Policy = Annotated[
     QueuePolicy | None,
     typer.Option(help="Concurrency policy for jobs sharing a key.", show_default=False),
@@ -95,6 +96,7 @@ LostLeases = Annotated[
 
 
 def create(
+    context: typer.Context,
     queue: Queue,
     policy: Policy = None,
     on_exhausted: Exhausted = None,
@@ -102,7 +104,7 @@ def create(
     retry_delay: Delay = None,
     retry_backoff: Backoff = None,
     retry_delay_max: LongestDelay = None,
-    backoff: Schedule = None,
+    backoff_schedule: Schedule = None,
     lease: Lease = None,
     retention: Retention = None,
     dead_letter_retention: DeadLetterRetention = None,
@@ -114,40 +116,27 @@ def create(
     as_json: AsJson = False,
 ) -> None:
     """Create a queue; does nothing when it exists with the same settings."""
+    given = _settings(context)
     with client_of(dsn) as client:
-        before = queue_settings(client, queue)
-        client.create_queue(
-            queue,
-            policy=policy,
-            on_exhausted=on_exhausted,
-            max_attempts=DEFAULT if max_attempts is None else _attempts(max_attempts),
-            retry_delay=retry_delay,
-            retry_backoff=retry_backoff,
-            retry_delay_max=retry_delay_max,
-            backoff_schedule=backoff,
-            lease=lease,
-            retention=retention,
-            dead_letter_retention=dead_letter_retention,
-            max_lanes=max_lanes,
-            description=description,
-            longest_wait=longest_wait,
-            max_lost_leases=max_lost_leases,
-        )
-    if before is None:
-        print_done({"queue": queue}, f"queue {queue} is ready", as_json)
+        is_new = not _info(client, queue)
+        client.create_queue(queue, **given)
+        values = stored_values(_info(client, queue), given)
+    if is_new:
+        print_done({"queue": queue}, f"queue {queue} is ready{values}", as_json)
     else:
         print_unchanged({"queue": queue}, f"queue {queue} already exists", as_json)
 
 
 def update(
+    context: typer.Context,
     queue: Queue,
     policy: Policy = None,
     on_exhausted: Exhausted = None,
-    max_attempts: Annotated[int | None, typer.Option(help="Maximum attempts per job.")] = None,
+    max_attempts: Attempts = None,
     retry_delay: Delay = None,
     retry_backoff: Backoff = None,
     retry_delay_max: LongestDelay = None,
-    backoff: Schedule = None,
+    backoff_schedule: Schedule = None,
     lease: Lease = None,
     retention: Retention = None,
     dead_letter_retention: DeadLetterRetention = None,
@@ -155,6 +144,7 @@ def update(
     description: Description = None,
     longest_wait: LongestWait = None,
     max_lost_leases: LostLeases = None,
+    reset: Reset = None,
     fifo: Annotated[
         bool | None,
         typer.Option(
@@ -169,39 +159,35 @@ def update(
     as_json: AsJson = False,
 ) -> None:
     """Change settings of a queue; those that are not named stay."""
+    given, defaults = _settings(context), argument_names(context, reset)
+    unlimited = ["max_attempts"] if max_attempts == "unlimited" else None
+    with transaction_of(dsn) as client:
+        is_changed = fifo is not None and client.set_fifo_mode(queue, fifo, force)
+        is_changed |= client.update_queue(queue, **given, reset=defaults, unlimited=unlimited)
+    named = [*given, *defaults, *["policy"] * (fifo is not None)]
     with client_of(dsn) as client:
-        before = queue_settings(client, queue)
-        if fifo is not None:
-            client.set_fifo_mode(queue, fifo, force)
-        client.update_queue(
-            queue,
-            policy=policy,
-            on_exhausted=on_exhausted,
-            max_attempts=max_attempts,
-            retry_delay=retry_delay,
-            retry_backoff=retry_backoff,
-            retry_delay_max=retry_delay_max,
-            backoff_schedule=backoff,
-            lease=lease,
-            retention=retention,
-            dead_letter_retention=dead_letter_retention,
-            max_lanes=max_lanes,
-            description=description,
-            longest_wait=longest_wait,
-            max_lost_leases=max_lost_leases,
-        )
-        is_same = before is not None and before == queue_settings(client, queue)
-    if is_same:
-        print_unchanged({"queue": queue}, f"queue {queue} already has these settings", as_json)
-    else:
-        print_done({"queue": queue}, f"queue {queue} is changed", as_json)
+        values = stored_values(_info(client, queue), SETTINGS if "all" in named else named)
+    report(queue, is_changed, "settings", values, as_json)
+
+
+def _settings(context: typer.Context) -> dict[str, Any]:
+    """The settings that the command line names."""
+    given = {name: context.params[name] for name in SETTINGS}
+    given = {name: value for name, value in given.items() if value not in (None, (), [])}
+    if "max_attempts" in given:
+        given["max_attempts"] = _attempts(given["max_attempts"])
+    return given
+
+
+def _info(client: Client, queue: str) -> list[QueueInfo]:
+    return [info for info in readable(client.list_queues) if info.queue == queue]
 
 
 def _attempts(text: str) -> int | None:
     if text == "unlimited":
         return None
     if not text.isdecimal():
-        raise typer.BadParameter(f"{text!r} is neither a number nor unlimited")
+        raise typer.BadParameter(f"{quoted(text)} is neither a number nor unlimited")
     return int(text)
 
 
@@ -226,6 +212,7 @@ def show(queue: Queue, dsn: Dsn = "", as_json: AsJson = False) -> None:
 
 
 def limit(
+    context: typer.Context,
     queue: Queue,
     max_running: Annotated[int | None, typer.Option(help="Maximum number of running jobs.")] = None,
     key_limit: Annotated[
@@ -262,13 +249,11 @@ def limit(
             help="How many of --key-rate may start close together.",
         ),
     ] = None,
+    reset: Reset = None,
     dsn: Dsn = "",
     as_json: AsJson = False,
 ) -> None:
-    """Set all limits of a queue; a limit that is not named is removed.
-
-    Without options it removes them all. To see them, use queue limits.
-    """
+    """Change limits of a queue; those that are not named stay. Without options, show them."""
     given: dict[str, Any] = {
         "max_running": max_running,
         "key_limit": key_limit,
@@ -279,18 +264,14 @@ def limit(
         "key_rate_interval": key_rate_interval,
         "key_rate_burst": key_rate_burst,
     }
-    with client_of(dsn) as client:
-        before = queue_limits(client, queue)
-        client.set_queue_limits(queue, **given)
-        now = queue_limits(client, queue)
-    is_none = (max_running, key_limit or 1, rate_count, key_rate_count) == (None, 1, None, None)
-    if before is not None and before == now:
-        which = "no limits" if is_none else "these limits already"
-        print_unchanged({"queue": queue}, f"queue {queue} has {which}", as_json)
+    if not reset and all(value is None for value in given.values()):
+        limits(queue, dsn, as_json)
         return
-    word = "removed" if is_none else f"set: {limits_text(given)}"
-    print_done({"queue": queue}, f"the limits of queue {queue} are {word}", as_json)
-    say_former_limits(before, now)
+    with client_of(dsn) as client:
+        is_changed = client.set_queue_limits(queue, **given, reset=argument_names(context, reset))
+        rows = [row for row in readable(client.list_queue_limits) if row.queue == queue]
+    in_force = [name for name in given if any(getattr(row, name) for row in rows)]
+    report(queue, is_changed, "limits", stored_values(rows, in_force), as_json)
 
 
 def limits(queue: MaybeQueue = None, dsn: Dsn = "", as_json: AsJson = False) -> None:
@@ -327,12 +308,8 @@ def pause(
 ) -> None:
     """Hand out no jobs until resume; new jobs are still accepted."""
     with client_of(dsn) as client:
-        was_so = is_already(client, True, queue, key)
-        if key is None:
-            client.pause_queue(queue)
-        else:
-            client.pause_key(queue, key)
-    _say_paused(queue, key, True, was_so, as_json)
+        is_changed = client.pause_queue(queue) if key is None else client.pause_key(queue, key)
+    _say_paused(queue, key, True, is_changed, as_json)
 
 
 def resume(
@@ -345,23 +322,19 @@ def resume(
 ) -> None:
     """Hand out jobs again after pause."""
     with client_of(dsn) as client:
-        was_so = is_already(client, False, queue, key)
-        if key is None:
-            client.resume_queue(queue)
-        else:
-            client.resume_key(queue, key)
-        _say_paused(queue, key, False, was_so, as_json)
+        is_changed = client.resume_queue(queue) if key is None else client.resume_key(queue, key)
+        _say_paused(queue, key, False, is_changed, as_json)
         hint_at_other_pauses(client, queue, "queue" if key is None else "key")
         if key is not None:
             hint_at_held_jobs(client, {"queue": queue, "singleton_key": key})
 
 
 def _say_paused(
-    queue: str, key: str | None, is_paused: bool, was_so: bool | None, as_json: bool
+    queue: str, key: str | None, is_paused: bool, is_changed: bool, as_json: bool
 ) -> None:
     what = f"queue {queue}" if key is None else f"key {key} of queue {queue}"
     done = {"queue": queue, "singleton_key": key, "is_paused": is_paused}
-    if was_so:
+    if not is_changed:
         print_unchanged(done, f"{what} is {'already' if is_paused else 'not'} paused", as_json)
     else:
         print_done(done, f"{what} is {'paused' if is_paused else 'resumed'}", as_json)

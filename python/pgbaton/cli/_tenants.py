@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from types import SimpleNamespace
-from typing import Annotated, NamedTuple
+from typing import Annotated
 
 import typer
 
-from pgbaton._client.sync.prior_state import NO_LIMITS, TenantState, tenant_state
 from pgbaton._client.sync.tenant_counts import COUNTS, failures_of, lower_bounds, troubled
 from pgbaton._util.text import shell_word
 from pgbaton.cli._errors import say
@@ -25,11 +23,11 @@ from pgbaton.cli._io import (
     say_if_full,
     transaction_of,
 )
-from pgbaton.cli._limit_options import Limits, limits_text, say_former_limits
+from pgbaton.cli._setting_options import Reset, argument_names, readable
 from pgbaton.cli._text import Count, duration, when
+from pgbaton.client import Client
 from pgbaton.models import ListedTenantFailures, TenantInfo, TenantMode
 
-LIMITS = ("max_running", "rate_count", "rate_interval")
 COLUMNS = [
     "name",
     "backlog",
@@ -45,6 +43,7 @@ COLUMNS = [
 
 
 def tenants(
+    context: typer.Context,
     queue: Queue,
     tenant: Annotated[
         str | None, typer.Argument(help="This tenant only.", show_default="all")
@@ -63,6 +62,11 @@ def tenants(
         str | None,
         typer.Option("--rate-interval", "--per", help="Interval, for example '1 minute'."),
     ] = None,
+    reset: Reset = None,
+    unlimited: Annotated[
+        list[str] | None,
+        typer.Option(metavar="OPTION", help="Exempt TENANT from the default max-running or rate."),
+    ] = None,
     clear_limits: Annotated[
         bool, typer.Option("--clear-limits", help="Remove TENANT's own limits, or the default.")
     ] = False,
@@ -79,11 +83,10 @@ def tenants(
 ) -> None:
     """List the tenants of a queue, or change their limits and pauses.
 
-    Limits without TENANT are the default for each tenant. A limit that is not named is removed.
+    Limits without TENANT are the default for each tenant. Limits that are not named stay.
     """
     limits = (max_running, rate_count, rate_interval)
-    given = limits_text(dict(zip(LIMITS, limits, strict=True)))
-    has_limits = limits != (None, None, None)
+    has_limits = limits != (None, None, None) or bool(reset or unlimited)
     if tenant is None and (pause is not None or resume):
         raise typer.BadParameter("--pause and --resume need a TENANT")
     if tenant is not None and enabled is not None:
@@ -95,117 +98,46 @@ def tenants(
     if enabled is None and pause is None and not (has_limits or clear_limits or resume):
         _list(dsn, queue, tenant, after, limit, as_json)
         return
-    with client_of(dsn) as reader:  # a refused read must not abort the changes
-        before = tenant_state(reader, queue, tenant)
-        with transaction_of(dsn) as client:
-            if enabled is not None:
-                client.set_tenant_mode(queue, enabled)
-            if has_limits or clear_limits:
-                client.set_tenant_limits(queue, tenant, *limits)
-            if tenant is not None and pause is not None:
-                client.pause_tenant(queue, tenant, pause)
-            if tenant is not None and resume:
-                client.resume_tenant(queue, tenant)
-        now = tenant_state(reader, queue, tenant)
-        effects = []
+    defaults = ["all"] if clear_limits else argument_names(context, reset)
+    effects: dict[str, bool] = {}  # what each option did, and whether that is a change
+    with transaction_of(dsn) as client:
         if enabled is not None:
-            effects.append(_of_mode(before, now, enabled))
+            is_switched = client.set_tenant_mode(queue, enabled)
+            word = "on" if enabled else "off"
+            effects[f"tenants are {word if is_switched else f'already {word}'}"] = is_switched
+        is_limited = (has_limits or clear_limits) and client.set_tenant_limits(
+            queue, tenant, *limits, defaults, argument_names(context, unlimited)
+        )
+        whose = "each tenant" if tenant is None else f"tenant {tenant}"
         if has_limits or clear_limits:
-            effects.append(_of_limits(before, now, tenant, given))
-        if pause is not None or resume:
-            effects.append(_of_pause(before, now, tenant, resume))
-        report = print_done if any(effect.is_change for effect in effects) else print_unchanged
-        said = ", ".join(effect.text for effect in effects)
-        report({"queue": queue, "tenant": tenant}, f"queue {queue}: {said}", as_json)
-        if enabled is False and (before is None or before.mode.has_tenants):
-            say(
-                "note: any pauses and limits of tenants are removed, so the jobs that they held can"
-                " start now; --on does not restore them",
-                "yellow",
-            )
-        if has_limits or clear_limits or (enabled is False and before is not None):
-            say_former_limits(_own_limits(before), _own_limits(now))
-        if clear_limits and tenant is not None and now and (default := _limits(now.mode)):
-            say(f"the default limits apply: {default}")
-        if has_limits and tenant is not None and before is not None:
-            for note in _lifted(before.info or before.mode, max_running, rate_count):
-                say(f"note: tenant {tenant} {note}", "yellow")
+            which = "new limits" if is_limited else "these limits already"
+            effects[f"{whose} has {which}"] = is_limited
+        if tenant is not None and pause is not None:
+            is_new = client.pause_tenant(queue, tenant, pause)
+            effects[f"{whose} {'is paused' if is_new else 'already has a longer pause'}"] = is_new
         if tenant is not None and resume:
-            hint_at_other_pauses(reader, queue, "tenant")
-            hint_at_held_jobs(reader, {"queue": queue, "tags": [f"tenant:{tenant}"]})
-
-
-def _own_limits(state: TenantState | None) -> Limits | None:
-    return None if state is None else dict(zip(LIMITS, state.own_limits, strict=True))
-
-
-class Effect(NamedTuple):
-    """What one option did. If the role may not read the state, it counts as a change."""
-
-    is_change: bool
-    text: str
-
-
-def _of_mode(before: TenantState | None, now: TenantState | None, enabled: bool) -> Effect:
-    word = "on" if enabled else "off"
-    is_same = (
-        before
-        and now
-        and (
-            (before.mode.has_tenants, before.mode.ignores_tenants)
-            == (now.mode.has_tenants, now.mode.ignores_tenants)
+            is_new = client.resume_tenant(queue, tenant)
+            effects[f"{whose} {'is resumed' if is_new else 'is not paused'}"] = is_new
+    report = print_done if any(effects.values()) else print_unchanged
+    report({"queue": queue, "tenant": tenant}, f"queue {queue}: {', '.join(effects)}", as_json)
+    if enabled is False and is_switched:
+        say(
+            "note: any pauses and limits of tenants are removed, so the jobs that they held can"
+            " start now; --on does not restore them",
+            "yellow",
         )
-    )
-    return Effect(not is_same, f"tenants are {'already ' if is_same else ''}{word}")
+    with client_of(dsn) as client:
+        if is_limited:
+            for stored in readable(lambda: _in_force(client, queue, tenant)):
+                say(f"limits in force: {_limits(stored) or 'none'}")
+        if tenant is not None and resume:
+            hint_at_other_pauses(client, queue, "tenant")
+            hint_at_held_jobs(client, {"queue": queue, "tags": [f"tenant:{tenant}"]})
 
 
-def _of_limits(
-    before: TenantState | None, now: TenantState | None, tenant: str | None, given: str
-) -> Effect:
-    if before is None or now is None or before.own_limits != now.own_limits:
-        which = "default limits of tenants" if tenant is None else f"limits of tenant {tenant}"
-        return Effect(True, f"the {which} are {f'set: {given}' if given else 'removed'}")
-    if tenant is None:
-        which = (
-            "no default limits" if now.own_limits == NO_LIMITS else "these default limits already"
-        )
-        return Effect(False, f"tenants have {which}")
-    if now.info is None:
-        return Effect(False, f"there is no tenant {tenant}")
-    which = "no limits of its own" if now.own_limits == NO_LIMITS else "these limits already"
-    return Effect(False, f"tenant {tenant} has {which}")
-
-
-def _of_pause(
-    before: TenantState | None, now: TenantState | None, tenant: str | None, resume: bool
-) -> Effect:
-    is_over = now is not None and now.paused_until is None and not resume  # a very short pause
-    if before is None or now is None or before.paused_until != now.paused_until or is_over:
-        return Effect(True, f"tenant {tenant} is {'resumed' if resume else 'paused'}")
-    if not resume:
-        ends = when(now.paused_until)
-        return Effect(False, f"tenant {tenant} already has a longer pause, which ends {ends}")
-    return Effect(
-        False, f"tenant {tenant} is not paused" if now.info else f"there is no tenant {tenant}"
-    )
-
-
-def _lifted(
-    before: TenantInfo | TenantMode, max_running: int | None, rate_count: int | None
-) -> Iterator[str]:
-    """A sentence for each limit that a tenant had, and that its new limits leave out."""
-    why = "because its own limits replace the default and its earlier ones as a whole"
-    if before.max_running and max_running is None:
-        yield (
-            f"is no longer limited to {before.max_running:,} running jobs, {why};"
-            f" to keep that, repeat the command with --max-running {before.max_running}"
-        )
-    if before.rate_count and rate_count is None:
-        yield (
-            f"is no longer limited to {before.rate_count:,} starts in"
-            f" {duration(before.rate_interval)}, {why}; to keep that, repeat the command with"
-            " --rate and --per"
-        )
+def _in_force(client: Client, queue: str, tenant: str | None) -> list[TenantInfo | TenantMode]:
+    known = [] if tenant is None else client.list_tenants(queue, tenant=tenant)
+    return [*known] or [client.get_tenant_mode(queue)]
 
 
 def _list(

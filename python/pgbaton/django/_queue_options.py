@@ -23,13 +23,8 @@ from pgbaton.django._lazy_queues import MODES, OPTIONS, Queues
 from pgbaton.django.models import QueueOptions
 from pgbaton.models import QueueInfo, QueuePolicy
 
-INSTEAD_OF_NONE = {
-    "max_attempts": "1_000_000_000",
-    "backoff_schedule": "a list of the waits that you want",
-    "dead_letter_retention": '"100 years"',
-    "description": '""',
-}
-"""The options for which None is a value. update_queue cannot set it."""
+NULLABLE = ("max_attempts", "backoff_schedule", "dead_letter_retention", "description")
+"""The options for which None is a value."""
 
 
 def apply_edits(using: str, queues: Queues, verbosity: int) -> None:
@@ -65,7 +60,7 @@ def apply_edits(using: str, queues: Queues, verbosity: int) -> None:
 
 
 def _is_set(option: str, value: Any) -> bool:
-    is_unset = value is DEFAULT or (value is None and option not in INSTEAD_OF_NONE)
+    is_unset = value is DEFAULT or (value is None and option not in NULLABLE)
     return option in OPTIONS and not is_unset
 
 
@@ -81,10 +76,6 @@ def _stored(ours: Client, name: str) -> QueueInfo:
 
 def _apply(ours: Client, name: str, edits: Mapping[str, Any]) -> None:
     stored = _stored(ours, name)
-    for option, value in edits.items():
-        if value is None and getattr(stored, option) is not None:
-            instead = INSTEAD_OF_NONE[option]
-            raise ValueError(f"{option} of an existing queue cannot be set to None: use {instead}")
     if (policy := QueuePolicy(edits.get("policy", stored.policy))) is not stored.policy:
         if {policy, stored.policy} == {QueuePolicy.STANDARD, QueuePolicy.FIFO}:
             ours.set_fifo_mode(name, policy is QueuePolicy.FIFO)  # which allows live jobs
@@ -95,7 +86,13 @@ def _apply(ours: Client, name: str, edits: Mapping[str, Any]) -> None:
     if "tenant_mode" in edits:
         ours.set_tenant_mode(name, edits["tenant_mode"])
     if settings := _plain_settings(edits):
-        ours.update_queue(name, **settings)
+        _update(ours, name, settings)
+
+
+def _update(ours: Client, name: str, settings: Mapping[str, Any]) -> None:
+    nones = {option for option, value in settings.items() if value is None}
+    unlimited = nones & {"max_attempts"}
+    ours.update_queue(name, **settings, reset=nones - unlimited, unlimited=unlimited)
 
 
 def _plain_settings(options: Mapping[str, Any]) -> dict[str, Any]:
@@ -109,10 +106,10 @@ def _report_differences(using: str, name: str, options: Mapping[str, Any]) -> No
     there = {option: getattr(stored, option) for option in options if option not in MODES}
     if settings := _plain_settings(options):
         with transaction.atomic(using):  # only the server knows all spellings of a value
-            ours.update_queue(name, **settings)
+            _update(ours, name, settings)
             updated = _stored(ours, name)
             transaction.set_rollback(True, using)
-        wanted |= {o: getattr(updated, o) for o in settings if settings[o] is not None}
+        wanted |= {option: getattr(updated, option) for option in settings}
     if "fifo_mode" in options:
         is_refused = stored.policy is QueuePolicy.STANDARD and not stored.keys_are_labels
         there["fifo_mode"] = None if is_refused else stored.policy is QueuePolicy.FIFO

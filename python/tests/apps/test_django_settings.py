@@ -207,10 +207,23 @@ def test_an_edit_that_the_queue_refuses_is_tried_again(ours, before, after):
     assert ours.list_queues()[0].policy == after
 
 
+def test_an_option_can_be_edited_to_none(ours):
+    options = {
+        "max_attempts": 3,
+        "backoff_schedule": ["1 s"],
+        "dead_letter_retention": "1 day",
+        "description": "mail",
+    }
+    migrate()
+    migrate(**options, max_lanes=7)
+    migrate(**dict.fromkeys(options), max_lanes=7)
+    [queue] = ours.list_queues()
+    assert [getattr(queue, name) for name in (*options, "max_lanes")] == [None] * 4 + [7]
+
+
 @pytest.mark.parametrize(
     ("edit", "cause"),
     [
-        ({"max_attempts": None}, "cannot be set to None"),
         ({"lease": 30}, "30 is not a duration"),
         ({"retention": "soon"}, "soon"),
         ({"policy": "lifo"}, "lifo"),

@@ -32,7 +32,7 @@ def scene(client):
         "queue update mail --fifo",
         "queue update mail --no-fifo",
         "queue limit mail --rate 5 --per 1h",
-        "queue limit orders",
+        "queue limit orders --reset all",
         "queue pause mail",
         "queue pause orders --key other",
         "queue resume orders",
@@ -66,8 +66,8 @@ def test_only_the_first_of_two_equal_commands_reports_a_change(run, scene, comma
     ("command", "said"),
     [
         ("queue update mail", "already has these settings"),
-        ("queue tenants orders typo --resume", "there is no tenant typo"),
-        ("queue tenants orders typo --clear-limits", "there is no tenant typo"),
+        ("queue tenants orders typo --resume", "tenant typo is not paused"),
+        ("queue tenants orders typo --clear-limits", "tenant typo has these limits already"),
         ("queue tenants orders a --pause 1min", "already has a longer pause"),
     ],
 )
@@ -81,13 +81,6 @@ def test_the_reason_is_given(run, scene, command, said):
 def test_each_option_reports_its_own_effect(run, scene):
     said = run("queue", "tenants", "orders", "a", "--max-running", 1, "--resume").stderr
     assert "tenant a has these limits already, tenant a is resumed\n" in said
-
-
-def test_removed_limits_are_named(run, client):
-    client.set_queue_limits("mail", max_running=2, rate_count=3, rate_interval="1 minute")
-    said = run("queue", "limit", "mail", "--max-running", 2).stderr
-    assert "removed: --rate-count 3 --rate-interval '60 seconds'" in said
-    assert "limits of queue mail are removed" in run("queue", "limit", "mail").stderr
 
 
 def test_a_running_job_is_cancelled_once(run, client):

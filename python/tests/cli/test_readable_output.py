@@ -57,18 +57,6 @@ def test_a_narrow_job_list_continues_below_each_row(run, client, monkeypatch):
     assert "worker id: worker; error message: printer on fire" in rest
 
 
-@pytest.mark.parametrize("command", ["limit mail", "tenants mail", "tenants mail acme"])
-def test_limits_say_what_was_set_replaced_and_removed(run, client, command):
-    client.set_tenant_mode("mail")
-    words = ["queue", *command.split()]
-    run.out(*words, "--max-running", 2, "--rate", 3, "--per", "1 minute")
-    said = run(*words, "--max-running", 5).stderr
-    assert "are set: --max-running 5\nreplaced: --max-running 2\n" in said
-    assert "removed: --rate-count 3 --rate-interval '60 seconds'" in said
-    clear = ["--clear-limits"] if "tenants" in words else []
-    assert "removed: --max-running 5\n" in run(*words, *clear).stderr
-
-
 def test_limits_of_one_queue(run, client):
     client.set_queue_limits("mail", max_running=2)
     assert [row["max_running"] for row in run.json("queue", "limits", "mail")] == [2]
@@ -80,7 +68,7 @@ def test_audit_shows_the_old_value_of_a_setting(run, client):
     client.set_queue_limits("mail", max_running=2)
     client.set_queue_limits("mail", max_running=5)
     assert "max_running from 2 to 5" in run.out("audit")
-    assert run.json("audit")[0]["reason"] == "max_running 5"
+    assert run.json("audit")[0]["reason"] == "max_running from 2 to 5"
 
 
 def test_doctor_does_not_advise_retries_into_a_failure_that_goes_on(run, client):

@@ -21,7 +21,7 @@ def test_tenants_are_listed_in_pages_with_their_limits(run, client):
         "enqueue", "mail", "--tenant", "b", "--jobs", "--lines", "-", input='{"tenant":"a"}\n{}'
     )
     first = run(*TENANTS, "--limit", 1)
-    assert re.search(r"\na +1 +1 +0 +60 in 1m \(own\) +pause +in \d", first.stdout)
+    assert re.search(r"\na +1 +1 +0 +2 at once, 60 in 1m \(own\) +pause +in \d", first.stdout)
     assert "--after" in first.stderr
     assert "default limits: 2 at once" in first.stderr
     assert [row["name"] for row in run.json(*TENANTS, "--after", "a")["tenants"]] == ["b"]
@@ -69,14 +69,12 @@ def test_a_bad_name_is_refused_with_its_line(run, client):
     assert "line 2: tenant: True is not a string: pass text in quotes, or a whole number" in said
 
 
-def test_own_limits_say_which_limit_they_lift(run, client):
-    rate = ("--rate", 60, "--per", "1 minute")
-    run.out(*TENANTS, "--on", "--max-running", 5)
-    assert "no longer limited to 5 running jobs" in run(*TENANTS, "a", *rate).stderr
-    assert "no longer limited to 60 starts in 1m" in run(*TENANTS, "a", "--max-running", 2).stderr
-    assert "--max-running 2" in run(*TENANTS, "a", *rate).stderr
-    assert "no longer" not in run(*TENANTS, "a", *rate).stderr
-    assert "no longer" not in run(*TENANTS, "b", "--max-running", 9, *rate).stderr
+def test_a_tenant_inherits_what_it_is_not_given(run, client):
+    run.out(*TENANTS, "--on", "--rate", 60, "--per", "1 minute")
+    assert "in force: 2 at once, 60 in 1m\n" in run(*TENANTS, "a", "--max-running", 2).stderr
+    assert "in force: 2 at once\n" in run(*TENANTS, "a", "--unlimited", "rate").stderr
+    assert "in force: 2 at once, 60 in 1m\n" in run(*TENANTS, "a", "--reset", "rate").stderr
+    assert "in force: 60 in 1m\n" in run(*TENANTS, "a", "--reset", "max-running").stderr
 
 
 @pytest.mark.parametrize(

@@ -1372,7 +1372,9 @@ class Machine(RuleBasedStateMachine):
     def limit(self, which: int, max_running: int | None) -> None:
         """Whatever runs at the moment; it waits for open producers of the queue."""
         queue = self.queue(which)
-        self.rows("select pgbaton.set_queue_limits(%s, max_running => %s)", queue, max_running)
+        self.rows(
+            "select pgbaton.set_queue_limits(%s, %s::integer, reset => '{all}')", queue, max_running
+        )
         self.model.max_running.pop(queue, None)
         if max_running is not None:
             self.model.max_running[queue] = max_running
@@ -1425,7 +1427,7 @@ class Machine(RuleBasedStateMachine):
         for queue, key in self.model.paused:
             self.rows("select pgbaton.resume_key(%s, %s)", queue, key)
         for queue in self.model.max_running:
-            self.rows("select pgbaton.set_queue_limits(%s)", queue)
+            self.rows("select pgbaton.set_queue_limits(%s, reset => '{all}')", queue)
         assert_sound(self.conn)
         self.conn.execute("update public.clock set instant = instant + interval '1 hour'")
         while token := self.last_claim():

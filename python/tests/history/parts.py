@@ -39,6 +39,7 @@ KEYS[LULL] = [None]
 NARROWED = ("block", "standard")
 LEVELS = ["read committed"] * 4 + ["repeatable read"] * 2 + ["serializable"]
 BACKLOG = 1_000  # jobs; producers wait above it
+NO_LIMITS = "%s, reset => '{all}'"
 TENANTS = ("a", "b", "c")
 LABELS, JOB_TYPES = ("red", "green", "blue"), ("", "x", "y")  # those of the jobs of tenants
 BUSY_KEY_JOBS = 8
@@ -636,10 +637,10 @@ class Keeper:
         limits = self.dice.choice(
             ["max_running => 1", "max_running => 9", "rate_count => 3, rate_interval => '0.1 s'"]
         )
-        self.about("set_queue_limits", self.dice.choice(["%s", f"%s, {limits}"]))
+        self.about("set_queue_limits", self.dice.choice([NO_LIMITS, f"%s, {limits}"]))
 
     def open(self) -> None:
-        self.about("set_queue_limits", "%s")
+        self.about("set_queue_limits", NO_LIMITS)
 
     def pause_tenant(self) -> None:
         queue, tenant = self.dice.choice(QUEUES), self.dice.choice(TENANTS)
@@ -650,7 +651,7 @@ class Keeper:
 
     def limit_tenants(self) -> None:
         self.about("set_tenant_mode", f"%s, {self.dice.choice(['true', 'true', 'false'])}")
-        self.about("set_tenant_limits", self.dice.choice(["%s", "%s, null, 3"]), "continue")
+        self.about("set_tenant_limits", self.dice.choice([NO_LIMITS, "%s, null, 3"]), "continue")
 
     def pause(self) -> None:
         self.about("pause_queue", "%s", "standard")

@@ -444,7 +444,7 @@ def a_rate_of_a_key_counts_its_starts(open_session: Open) -> None:
         clock.advance("0.5 s")
         assert len(start(2)) == 2
         assert start(2) == []
-        db.rows("select pgbaton.set_queue_limits('q')")
+        db.rows("select pgbaton.set_queue_limits('q', reset => '{all}')")
         assert len(start(2)) == 2
 
 

@@ -146,7 +146,7 @@ class Scenario:
             limits.append(", key_rate_count => 1, key_rate_interval => '1 min'")
         if self.policies[queue] == "singleton":
             limits.append(", key_limit => 2")
-        self.call(f"set_queue_limits(%s{self.random.choice(limits)})", queue)
+        self.call(f"set_queue_limits(%s{self.random.choice(limits)}, reset => '{{all}}')", queue)
 
     def set_on_exhausted(self, queue):
         how = self.random.choice(["block", "continue"])
@@ -158,7 +158,7 @@ class Scenario:
         if policy == "fifo" and self.random.random() < 0.6:
             self.set_on_exhausted(queue)
         elif policy in ("standard", "fifo"):
-            self.call("set_queue_limits(%s)", queue)
+            self.call("set_queue_limits(%s, reset => '{all}')", queue)
             self.call("set_fifo_mode(%s, %s, force => true)", queue, policy == "standard")
             self.policies[queue] = "fifo" if policy == "standard" else "standard"
 

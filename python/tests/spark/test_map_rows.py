@@ -297,7 +297,7 @@ def test_it_stops_by_default_when_every_row_fails(spark, api, client):
     with pytest.raises(TooManyFailures, match="refused"):
         api.map(numbers(spark, 0, 200), refuses=range(200), rate=(60, 30 * MINUTE))
     assert 50 <= len(api.calls()) <= 60
-    client.set_queue_limits("api")
+    client.set_queue_limits("api", reset=["all"])
     rows = api.map(numbers(spark, 0, 200), retry_failed=True).collect()
     assert [row.result for row in rows] == sorted(api.calls()) == list(range(200))
 

@@ -274,7 +274,7 @@ def test_failed_rows_are_retried_in_lists(bill, client):  # noqa: F811
 )
 def test_what_keeps_lists_short_is_named(dsn, client, options, limits, warning):  # noqa: F811
     client.create_queue("api")
-    client.set_queue_limits("api", **limits)
+    client.set_queue_limits("api", **limits, reset=["all"])
     said = shortfall(Target.resolve(dsn), "api", {"max_size": 32, **options})
     assert said is None if warning is None else said.startswith(warning)
 

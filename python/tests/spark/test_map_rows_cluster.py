@@ -37,6 +37,6 @@ def test_all_rows_come_back_although_every_executor_is_killed(dsn, tmp_path):
         until(lambda: any(stats.completed for stats in client.queue_stats()), work)
         for executor in list(filter(is_executor, psutil.Process().children(recursive=True))):
             kill([executor, *executor.children(recursive=True)])
-        client.set_queue_limits("api")
+        client.set_queue_limits("api", reset=["all"])
         assert work.result() == ROWS
         assert "computing the DataFrame again" in program.log()

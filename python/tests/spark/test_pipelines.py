@@ -106,7 +106,7 @@ def test_a_slow_tenant_is_warned_of_or_left_for_later(spark, dsn, client, queues
         try:
             until(lambda: "pass rates_as_delays=True" in caplog.text, call)
         finally:
-            client.set_tenant_limits("mail", "slow")
+            client.set_tenant_limits("mail", "slow", reset=["all"])
         assert call.result().completed == 1
 
     before = outcomes(spark, [dsn], run, include_duplicates=True).columns

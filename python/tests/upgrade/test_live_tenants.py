@@ -53,6 +53,23 @@ def starts_of_cafe(conn, claims):
 
 
 @routes(f"{frozen.LAST} plain")
+def test_a_stored_tenant_gets_no_default_that_it_had_left_out(route):
+    dsn = route.install(route.old, "inherited")
+    in_force = "select name, max_running, rate_count from pgbaton.list_tenants('q')"
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        conn.execute("""
+            select pgbaton.create_queue('q'), pgbaton.set_tenant_mode('q');
+            select pgbaton.set_tenant_limits('q', null, null, 2, '1 min');
+            select pgbaton.set_tenant_limits('q', 'a', 8);
+            select pgbaton.set_tenant_limits('q', 'b', null, 5, '1 min');
+        """)
+        route.upgrade(dsn)
+        assert conn.execute(in_force).fetchall() == [("a", 8, None), ("b", None, 5)]
+        conn.execute("select pgbaton.set_tenant_limits('q', null, 3, 4)")
+        assert conn.execute(in_force).fetchall() == [("a", 8, None), ("b", 3, 5)]
+
+
+@routes(f"{frozen.LAST} plain")
 @pytest.mark.timeout(300)
 def test_tenants_keep_their_limits_pauses_and_equal_shares(route, tmp_path):
     dsn, package = route.install(route.old, "tenants"), frozen.unpack(route.old, tmp_path)

@@ -148,7 +148,7 @@ def test_a_stuck_call_does_not_hold_up_the_backlog(dsn, client):
 )
 def test_a_setting_that_keeps_lists_short_is_reported(dsn, client, caplog, settings, limits, named):
     calls = recording(worker := Worker(dsn, **settings), max_size=50)
-    client.set_queue_limits("mail", **limits)
+    client.set_queue_limits("mail", **limits, reset=["all"])
     client.enqueue_batch("mail", range(50))
     worker.run(burst=True)
     [warning] = [r.getMessage() for r in caplog.records if r.levelno == logging.WARNING]

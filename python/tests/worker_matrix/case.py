@@ -63,7 +63,7 @@ class Case:
         self._tenants: list[dict] = [{}]
         if mode.tenant_limits is not None:
             self.use_tenants()
-            self.client.set_tenant_limits("orders", **mode.tenant_limits)
+            self.client.set_tenant_limits("orders", **mode.tenant_limits, reset=["all"])
 
     def close(self) -> None:
         for process in self._workers.values():

@@ -357,7 +357,7 @@ def flood_under_a_limit_that_another_worker_needs(case):
         case.enqueue_errand(key, priority=200, name=key)
         case.note("first in line", key=key)
         case.under_backlog_until("the urgent job", partial(case.has_had_its_turn, key))
-    case.client.set_queue_limits("orders")
+    case.client.set_queue_limits("orders", reset=["all"])
     case.set_receiver()
 
 

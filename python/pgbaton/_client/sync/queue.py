@@ -17,6 +17,7 @@ from pgbaton._serde.arguments import (
     intervals,
     name_text,
     text,
+    texts,
 )
 from pgbaton.models import (
     OnExhausted,
@@ -255,10 +256,12 @@ class QueueCalls(Caller):
         """
         return self._rows(QueueInfo, "list_queues", {})
 
-    def pause_key(self, queue: str, singleton_key: Name) -> None:
+    def pause_key(self, queue: str, singleton_key: Name) -> bool:
         """Stops claims of the key's jobs until resume_key.
 
         Running jobs may finish, and new jobs are still accepted.
+
+        Returns False if it was paused already.
 
         Raises UnknownQueue, InvalidState (the queue's policy keeps no order),
         psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue.
@@ -266,26 +269,36 @@ class QueueCalls(Caller):
         Args:
             queue (str): one with the policy fifo, singleton or stately.
             singleton_key (Name): the key.
-        """
-        self._run("pause_key", {"queue": text(queue), "singleton_key": name_text(singleton_key)})
 
-    def pause_queue(self, queue: str) -> None:
+        Returns:
+            bool: false if it was paused already.
+        """
+        return self._value(
+            bool, "pause_key", {"queue": text(queue), "singleton_key": name_text(singleton_key)}
+        )
+
+    def pause_queue(self, queue: str) -> bool:
         """Stops claims from the queue until resume_queue.
 
         Running jobs may finish, and new jobs are still accepted.
+
+        Returns False if it was paused already.
 
         Raises UnknownQueue or psycopg.errors.NullValueNotAllowed.
 
         Args:
             queue (str): the queue's name.
-        """
-        self._run("pause_queue", {"queue": text(queue)})
 
-    def pause_tenant(self, queue: str, tenant: Name, duration: Interval) -> None:
+        Returns:
+            bool: false if it was paused already.
+        """
+        return self._value(bool, "pause_queue", {"queue": text(queue)})
+
+    def pause_tenant(self, queue: str, tenant: Name, duration: Interval) -> bool:
         """Stops claims of a tenant's jobs for some time.
 
         Running jobs may finish, and new jobs are still accepted. It never shortens a pause;
-        resume_tenant ends one.
+        resume_tenant ends one. Returns False if a longer pause was in force.
 
         Sends the warning 01B03 if it misses ready jobs because they were enqueued before
         set_tenant_mode.
@@ -297,14 +310,20 @@ class QueueCalls(Caller):
             queue (str): the queue's name.
             tenant (Name): the tenant's name.
             duration (Interval): how long, at most 31 days.
+
+        Returns:
+            bool: false if a longer pause was in force.
         """
-        self._run(
+        return self._value(
+            bool,
             "pause_tenant",
             {"queue": text(queue), "tenant": name_text(tenant), "duration": interval(duration)},
         )
 
-    def resume_key(self, queue: str, singleton_key: Name) -> None:
+    def resume_key(self, queue: str, singleton_key: Name) -> bool:
         """Resumes a key after pause_key.
+
+        Returns False if it was not paused.
 
         Raises UnknownQueue, InvalidState (the queue's policy keeps no order),
         psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue.
@@ -312,25 +331,36 @@ class QueueCalls(Caller):
         Args:
             queue (str): the queue's name.
             singleton_key (Name): the key.
-        """
-        self._run("resume_key", {"queue": text(queue), "singleton_key": name_text(singleton_key)})
 
-    def resume_queue(self, queue: str) -> None:
+        Returns:
+            bool: false if it was not paused.
+        """
+        return self._value(
+            bool, "resume_key", {"queue": text(queue), "singleton_key": name_text(singleton_key)}
+        )
+
+    def resume_queue(self, queue: str) -> bool:
         """Resumes a queue after pause_queue, or after a timed pause that a worker asked for.
+
+        Returns False if there was none.
 
         Raises UnknownQueue or psycopg.errors.NullValueNotAllowed.
 
         Args:
             queue (str): the queue's name.
-        """
-        self._run("resume_queue", {"queue": text(queue)})
 
-    def resume_tenant(self, queue: str, tenant: Name) -> None:
+        Returns:
+            bool: false if there was none.
+        """
+        return self._value(bool, "resume_queue", {"queue": text(queue)})
+
+    def resume_tenant(self, queue: str, tenant: Name) -> bool:
         """Ends the pause of a tenant, whether an operator or a worker began it.
 
-        Jobs that were deferred keep their run_at. Waits for other calls that change the queue,
-        and for its claims in progress. A queue with limits then starts no job until the
-        transaction ends.
+        Jobs that were deferred keep their run_at. Returns False if it was not paused.
+
+        Waits for other calls that change the queue, and for its claims in progress. A queue with
+        limits then starts no job until the transaction ends.
 
         Raises UnknownQueue, InvalidState (the queue has no tenants), NotPermitted,
         psycopg.errors.NullValueNotAllowed, psycopg.errors.InvalidParameterValue or
@@ -339,8 +369,13 @@ class QueueCalls(Caller):
         Args:
             queue (str): the queue's name.
             tenant (Name): the tenant's name.
+
+        Returns:
+            bool: false if it was not paused.
         """
-        self._run("resume_tenant", {"queue": text(queue), "tenant": name_text(tenant)})
+        return self._value(
+            bool, "resume_tenant", {"queue": text(queue), "tenant": name_text(tenant)}
+        )
 
     def revoke_queue(self, role: str, queue: str, action: str) -> bool:
         """Revokes a grant and returns whether it existed.
@@ -363,7 +398,7 @@ class QueueCalls(Caller):
             bool, "revoke_queue", {"role": text(role), "queue": text(queue), "action": text(action)}
         )
 
-    def set_fifo_mode(self, queue: str, enabled: bool, force: bool | None = None) -> None:
+    def set_fifo_mode(self, queue: str, enabled: bool, force: bool | None = None) -> bool:
         """Turns strict order per key on or off.
 
         On: the jobs of each key are ordered by their enqueue, and the first holds the key.
@@ -371,6 +406,7 @@ class QueueCalls(Caller):
         stay unordered. Off: all waiting jobs become claimable, which needs force if there are
         any. Waits for open producers, and reads all live jobs. Off also declares that keys are
         only labels, even if order was never on. Without that, a standard queue refuses keys.
+        Returns whether anything changed.
 
         Raises UnknownQueue, InvalidState (the policy is neither standard nor fifo; off, with a
         rate per key), DuplicateJob (on, if a job would queue behind one that depends on it),
@@ -383,8 +419,12 @@ class QueueCalls(Caller):
             enabled (bool): on or off.
             force (bool): turns it off even if jobs wait for another one of their key. Default
                 false.
+
+        Returns:
+            bool: whether anything changed.
         """
-        self._run(
+        return self._value(
+            bool,
             "set_fifo_mode",
             {"queue": text(queue), "enabled": boolean(enabled)},
             force=boolean(force),
@@ -401,10 +441,11 @@ class QueueCalls(Caller):
         key_rate_count: int | None = None,
         key_rate_interval: Interval | None = None,
         key_rate_burst: int | None = None,
-    ) -> None:
-        """Sets all limits of a queue, across all workers.
+        reset: Iterable[str] | None = None,
+    ) -> bool:
+        """Changes limits of a queue, across all workers, and returns whether anything changed.
 
-        None means no limit, so a call with only the queue removes them.
+        A None leaves a limit as it is.
 
         A claim returns exactly as many jobs as all limits allow, without waiting. The other jobs
         keep their position, and no attempt is counted. Lowering a limit stops no running job;
@@ -417,7 +458,7 @@ class QueueCalls(Caller):
 
         Raises UnknownQueue, InvalidState (the policy does not support key_limit or a per-key
         rate), NotPermitted, psycopg.errors.NullValueNotAllowed or
-        psycopg.errors.InvalidParameterValue for a bad argument, or
+        psycopg.errors.InvalidParameterValue for a bad argument or if no limit is named, or
         psycopg.errors.SerializationFailure under REPEATABLE READ or SERIALIZABLE.
 
         Args:
@@ -438,8 +479,14 @@ class QueueCalls(Caller):
                 it keeps its position and its key.
             key_rate_interval (Interval): the same as rate_interval, for each key.
             key_rate_burst (int): the same as rate_burst, for each key.
+            reset (Iterable[str]): the names of limits to remove, or all for each one that is not
+                given. The name of a rate's count removes the whole rate.
+
+        Returns:
+            bool: whether anything changed.
         """
-        self._run(
+        return self._value(
+            bool,
             "set_queue_limits",
             {"queue": text(queue)},
             max_running=integer(max_running),
@@ -450,10 +497,11 @@ class QueueCalls(Caller):
             key_rate_count=integer(key_rate_count),
             key_rate_interval=interval(key_rate_interval),
             key_rate_burst=integer(key_rate_burst),
+            reset=texts(reset),
         )
 
-    def set_setting(self, name: str, value: str | None = None, queue: str | None = None) -> None:
-        """Stores a setting for all sessions.
+    def set_setting(self, name: str, value: str | None = None, queue: str | None = None) -> bool:
+        """Stores a setting for all sessions, and returns whether it changed.
 
         It needs no superuser.
 
@@ -468,11 +516,16 @@ class QueueCalls(Caller):
 
         Args:
             name (str): longest_wait or max_lost_leases.
-            value (str): the new value; None restores the default.
+            value (str): the new value, with a unit for a duration; None restores the default.
             queue (str): the queue that it applies to; only longest_wait can also be set without
                 one.
+
+        Returns:
+            bool: whether it changed.
         """
-        self._run("set_setting", {"name": text(name)}, value=text(value), queue=text(queue))
+        return self._value(
+            bool, "set_setting", {"name": text(name)}, value=text(value), queue=text(queue)
+        )
 
     def set_tenant_limits(
         self,
@@ -481,12 +534,16 @@ class QueueCalls(Caller):
         max_running: int | None = None,
         rate_count: int | None = None,
         rate_interval: Interval | None = None,
-    ) -> None:
-        """Sets the limits of one tenant or, if tenant is None, of each tenant that has none of its
-        own.
+        reset: Iterable[str] | None = None,
+        unlimited: Iterable[str] | None = None,
+    ) -> bool:
+        """Changes limits of one tenant or, if tenant is None, the default for each tenant.
 
-        They are exact across all workers, and apply in addition to the limits of the queue. A
-        call without limits removes them.
+        Returns whether anything changed.
+
+        A None leaves a limit as it is, and a tenant inherits the limits that it has not been
+        given. They are exact across all workers, and apply in addition to the limits of the
+        queue.
 
         Waits for other calls that change the queue, and for its claims in progress. The first
         max_running in a queue also waits for open producer transactions, and then reads all live
@@ -496,29 +553,38 @@ class QueueCalls(Caller):
         set_tenant_mode.
 
         Raises UnknownQueue, InvalidState (the queue has no tenants), NotPermitted,
-        psycopg.errors.NullValueNotAllowed, psycopg.errors.InvalidParameterValue or
-        psycopg.errors.SerializationFailure.
+        psycopg.errors.NullValueNotAllowed, psycopg.errors.InvalidParameterValue (also if no
+        limit is named) or psycopg.errors.SerializationFailure.
 
         Args:
             queue (str): the queue's name.
-            tenant (Name): its name; None for each tenant without limits of its own.
-            max_running (int): how many of its jobs may run at once, 1 to 1000; None is no limit.
-                Jobs that are already running count.
+            tenant (Name): its name; None for the default.
+            max_running (int): how many of its jobs may run at once, 1 to 1000. Jobs that are
+                already running count.
             rate_count (int): how many of its jobs may start within rate_interval, as in
-                set_queue_limits; None is no limit. It counts the starts since the tenant has had
-                a rate.
+                set_queue_limits. It counts the starts since the tenant has had a rate.
             rate_interval (Interval): the length of that sliding window.
+            reset (Iterable[str]): max_running, rate_count or all, for the limits that the tenant
+                inherits again, or that leave the default.
+            unlimited (Iterable[str]): max_running or rate_count, for the limits that do not
+                apply to the tenant, whatever the default.
+
+        Returns:
+            bool: whether anything changed.
         """
-        self._run(
+        return self._value(
+            bool,
             "set_tenant_limits",
             {"queue": text(queue)},
             tenant=name_text(tenant),
             max_running=integer(max_running),
             rate_count=integer(rate_count),
             rate_interval=interval(rate_interval),
+            reset=texts(reset),
+            unlimited=texts(unlimited),
         )
 
-    def set_tenant_mode(self, queue: str, enabled: bool | None = None) -> None:
+    def set_tenant_mode(self, queue: str, enabled: bool | None = None) -> bool:
         """Turns fairness between tenants on or off.
 
         On: a tag "tenant:NAME" names the tenant of a new job; without one it is "default".
@@ -529,7 +595,7 @@ class QueueCalls(Caller):
         keep their place.
 
         Off also declares that such tags are only labels, even if it was never on. Until either
-        call, the queue refuses them.
+        call, the queue refuses them. Returns whether anything changed.
 
         Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed,
         psycopg.errors.InvalidParameterValue (a schedule of the queue has several tenants) or
@@ -538,8 +604,13 @@ class QueueCalls(Caller):
         Args:
             queue (str): the queue's name.
             enabled (bool): on or off. Default true.
+
+        Returns:
+            bool: whether anything changed.
         """
-        self._run("set_tenant_mode", {"queue": text(queue)}, enabled=boolean(enabled))
+        return self._value(
+            bool, "set_tenant_mode", {"queue": text(queue)}, enabled=boolean(enabled)
+        )
 
     def update_queue(
         self,
@@ -558,12 +629,16 @@ class QueueCalls(Caller):
         description: str | None = None,
         longest_wait: Interval | None = None,
         max_lost_leases: int | None = None,
-    ) -> None:
-        """Changes settings of a queue.
+        reset: Iterable[str] | None = None,
+        unlimited: Iterable[str] | None = None,
+    ) -> bool:
+        """Changes settings of a queue, and returns whether anything changed.
 
-        A None leaves a setting unchanged, so none can be set to None here. A change applies
-        immediately to all jobs that do not override the setting, including existing ones;
-        current leases and retry waits are unaffected.
+        A None leaves a setting as it is. A change applies immediately to all jobs that do not
+        override the setting, including existing ones; current leases and retry waits are
+        unaffected.
+
+        The policy is never reset.
 
         The other parameters are as in create_queue.
 
@@ -595,10 +670,17 @@ class QueueCalls(Caller):
             max_lanes (int): how many different combinations of priority, job_type and tags its
                 jobs may have.
             description (str): free text for operators.
-            longest_wait (Interval): as for create_queue. set_setting removes it.
-            max_lost_leases (int): as for create_queue. set_setting removes it.
+            longest_wait (Interval): as for create_queue.
+            max_lost_leases (int): as for create_queue.
+            reset (Iterable[str]): the names of settings that return to the defaults of
+                create_queue, or all for each one that is not given.
+            unlimited (Iterable[str]): if it names max_attempts, jobs are retried without end.
+
+        Returns:
+            bool: whether anything changed.
         """
-        self._run(
+        return self._value(
+            bool,
             "update_queue",
             {"queue": text(queue)},
             policy=text(policy),
@@ -615,4 +697,6 @@ class QueueCalls(Caller):
             description=text(description),
             longest_wait=interval(longest_wait),
             max_lost_leases=integer(max_lost_leases),
+            reset=texts(reset),
+            unlimited=texts(unlimited),
         )

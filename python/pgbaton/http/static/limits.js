@@ -1,4 +1,4 @@
-// The limits of a queue: in words, and a form that sets all of them.
+// The limits of a queue: in words, and a form that changes them.
 import { button, number, perInterval, relative } from "./dom.js";
 import { askJson } from "./gateway.js";
 import { confirmed, refusal } from "./asking.js";
@@ -22,7 +22,7 @@ const count = (name, column, label, policies, most) => ({
 const seconds = (name, column, label, policies) => ({
   name, column, label, policies, type: "number", min: 0.001, max: 31 * 86400, step: "any",
 });
-// As PUT /queue/limits calls them, the column of list_queue_limits, and the policies that know them (undefined: all).
+// As PATCH /queue/limits calls them, the column of list_queue_limits, and the policies that know them (undefined: all).
 const FIELDS = [
   count("maxRunning", "max_running", "Max running jobs", undefined, 1000),
   count("rateCount", "rate_count", "Max starts per interval", undefined, 1_000_000),
@@ -39,7 +39,8 @@ const EXPLAINED = "Over all workers; empty is no limit. Running jobs can finish.
 export function limitsButton({ queue, policy }, limitOf) {
   return button("Limits", async () => {
     const report = reporter();
-    let given = filledIn(limitOf());
+    const shown = filledIn(limitOf());
+    let given = shown;
     let text = EXPLAINED;
     const isAsked = ({ policies }) => policies === undefined || policies.includes(policy);
     // What is refused is asked for again, with the reason.
@@ -48,9 +49,10 @@ export function limitsButton({ queue, policy }, limitOf) {
         ({ name, label, type, min, max, step }) => ({ name, label, type, min, max, step, value: given[name] }),
       ));
       if (given === null) return;
+      const edits = Object.entries(given).filter(([name, value]) => value !== shown[name]);
+      if (edits.length === 0) return report(`No limit of queue ${queue} was edited; nothing was changed.`);
       try {
-        const before = await askJson(address(queue)).catch(() => null); // the picture may be stale
-        return report(words(queue, before, await setLimits(queue, given)));
+        return report(words(queue, await setLimits(queue, edits)));
       } catch (error) {
         text = refusal(`Not set: ${error.message}`);
       }
@@ -63,10 +65,10 @@ function filledIn(limit) {
 }
 
 const address = (queue) => `./${encodeURIComponent(queue)}/api/queue/limits`;
-const setLimits = (queue, given) => askJson(address(queue), {
-  method: "PUT",
+const setLimits = (queue, edits) => askJson(address(queue), {
+  method: "PATCH",
   headers: { "Content-Type": "application/json" },
-  body: JSON.stringify(Object.fromEntries(Object.entries(given).map(([name, text]) => [name, sent(name, text)]))),
+  body: JSON.stringify(Object.fromEntries(edits.map(([name, text]) => [name, sent(name, text)]))),
 });
 
 // Intervals go in milliseconds.
@@ -75,10 +77,7 @@ function sent(name, text) {
   return name.endsWith("Interval") ? Math.round(1000 * Number(text)) : Number(text);
 }
 
-function words(queue, before, set) {
+function words(queue, set) {
   const isNone = FIELDS.every(({ name }) => set[name] === null);
-  if (FIELDS.every(({ name }) => set[name] === before?.[name])) {
-    return `Queue ${queue} has ${isNone ? "no limits" : "these limits already"}; nothing was changed.`;
-  }
   return isNone ? `Queue ${queue} has no limits.` : `The limits of queue ${queue} are set.`;
 }

@@ -10,8 +10,7 @@ const LIMITS = [
   { name: "rate_count", label: "Max starts per interval", type: "number", min: 1, max: 1_000_000, step: 1 },
   { name: "rate_interval", label: "Interval in seconds", type: "number", min: 0.001, max: 31 * 86400, step: "any" },
 ];
-const EXPLAINED = "These are the limits in force. A tenant's own limits replace the queue's default for tenants as a whole,"
-  + " so an empty field is no limit. Empty all fields to return to the default.";
+const EXPLAINED = "These are the limits in force. Empty a field to return to the queue's default for tenants.";
 
 const act = (queue, tenant, action, more) => post(`ui/queues/${encodeURIComponent(queue)}/tenants/${action}`, { tenant, ...more });
 
@@ -53,26 +52,22 @@ async function resume(queue, { name, retrying }) {
   return `Tenant ${name} is resumed.${rest}`;
 }
 
-// The form starts from the limits in force, so that adding a rate keeps the default concurrency.
+// Sends only the fields that were edited, so the others still follow the default.
 async function limit(queue, tenant) {
-  let given = Object.fromEntries(LIMITS.map(({ name }) => [name, String(tenant[name] ?? "")]));
+  const shown = Object.fromEntries(LIMITS.map(({ name }) => [name, String(tenant[name] ?? "")]));
+  let given = shown;
   let text = EXPLAINED;
   // What is refused is asked for again, with the reason.
   for (;;) {
     given = await confirmed(`Limits of tenant ${tenant.name}`, "Set limits", text, LIMITS.map((field) => ({ ...field, value: given[field.name] })));
     if (given === null) return;
-    const limits = Object.fromEntries(LIMITS.map(({ name }) => [name, given[name] === "" ? null : Number(given[name])]));
+    const edits = Object.entries(given).filter(([name, value]) => value !== shown[name]);
+    const limits = Object.fromEntries(edits.map(([name, value]) => [name, value === "" ? null : Number(value)]));
     try {
-      const { unchanged } = await act(queue, tenant.name, "limits", limits);
-      return doing(() => (unchanged ? `Tenant ${tenant.name} has these limits already; nothing was changed.` : limitsSet(tenant, limits)));
+      const isSame = edits.length === 0 || (await act(queue, tenant.name, "limits", limits)).unchanged;
+      return doing(() => (isSame ? `Tenant ${tenant.name} has these limits already; nothing was changed.` : `The limits of tenant ${tenant.name} are set.`));
     } catch (error) {
       text = refusal(`Not set: ${error.message}`);
     }
   }
-}
-
-function limitsSet(tenant, limits) {
-  if (limitText(limits) === "") return `Tenant ${tenant.name} has no limits of its own: the default applies.`;
-  const lifted = limitText({ ...tenant, ...(limits.max_running && { max_running: null }), ...(limits.rate_count && { rate_count: null }) });
-  return `Tenant ${tenant.name} is limited to ${limitText(limits)}${lifted && `, and no longer to ${lifted}`}.`;
 }

@@ -20,7 +20,6 @@ type Rate = int | tuple[int, timedelta]
 MAX_ATTEMPTS = 10
 # Rows arrive all at once and wait their turn, which is no reason for an alarm.
 LONGEST_WAIT = timedelta(days=1)
-OTHER_LIMITS = ("max_running", "key_limit", "key_rate_count", "key_rate_interval", "key_rate_burst")
 
 
 def rate_limits(rate: Rate | None, burst: int | None) -> dict[str, Any]:
@@ -83,7 +82,7 @@ class QueueSetup:
             elif self.settings:
                 client.update_queue(self.queue, **self.settings)
             if self.limits:
-                client.set_queue_limits(self.queue, **{**self._kept_limits(client), **self.limits})
+                client.set_queue_limits(self.queue, **self.limits)
             if self.has_tenant and client.get_tenant_mode(self.queue).ignores_tenants:
                 client.set_tenant_mode(self.queue)
 
@@ -105,14 +104,6 @@ class QueueSetup:
         policy = "fifo" if self.has_key else "standard"
         settings: dict[str, Any] = {"max_attempts": MAX_ATTEMPTS, **self.settings}
         client.create_queue(self.queue, policy, longest_wait=LONGEST_WAIT, **settings)
-
-    def _kept_limits(self, client: Client) -> dict[str, Any]:
-        """set_queue_limits removes every limit that it is not given."""
-        for now in client.list_queue_limits():
-            if now.queue == self.queue:
-                burst = None if now.rate_burst == now.rate_count else now.rate_burst
-                return {name: getattr(now, name) for name in OTHER_LIMITS} | {"rate_burst": burst}
-        return {}
 
     @contextmanager
     def _operator(self, action: str, advice: str = "") -> Iterator[psycopg.Connection[Any]]:

@@ -73,9 +73,11 @@ def test_a_tenant_is_paused_resumed_and_limited(page, client, queue):
     expect(page.get_by_role("dialog")).to_contain_text("Not set")
     answer(page, "Set limits", **{"Interval in": "60"})
     expect(tenant).to_contain_text("5 at once · 60 per minute (own)")
+    client.set_tenant_limits(queue, max_running=7)  # the form sent only what was edited
+    expect(tenant).to_contain_text("7 at once · 60 per minute (own)")
     tenant.get_by_role("button", name="Limits").click()
-    answer(page, "Set limits", **{"Max running": ""})
-    expect(page.locator("#said")).to_contain_text("60 per minute, and no longer to 5 at once")
+    answer(page, "Set limits", **{"Max starts": ""})
+    expect(tenant).not_to_contain_text("(own)")
 
 
 @pytest.mark.slow

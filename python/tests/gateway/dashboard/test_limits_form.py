@@ -74,6 +74,15 @@ def test_limits_are_set_changed_and_removed(page: Page, client: Client, queue: s
     assert limits_of(client, queue) is None
 
 
+@pytest.mark.slow
+def test_a_stale_form_changes_only_what_was_edited(page: Page, client: Client, queue: str) -> None:
+    dialog = form(page, queue)
+    client.set_queue_limits(queue, rate_count=60, rate_interval="1 minute")
+    dialog.get_by_label(RUN).fill("4")
+    set_limits(dialog)
+    expect(line_of(page, queue)).to_contain_text("0 of 4 running · 60 per minute")
+
+
 def test_cancelling_the_form_changes_nothing(page: Page, client: Client, queue: str) -> None:
     client.set_queue_limits(queue, max_running=2)
     expect(line_of(page, queue)).to_contain_text("0 of 2 run")

@@ -717,7 +717,7 @@ def test_the_limits_of_a_queue_are_shown(page: Page, client: Client, queue: str)
     line = row(page, "queues", queue)
     expect(line).to_contain_text(re.compile("2 of 2 running · 3 per hour, the next in 59 min"))
     expect(show_job(page, ids[4]).locator(".why")).to_contain_text("The next job can start")
-    client.set_queue_limits(queue)
+    client.set_queue_limits(queue, reset=["all"])
     line = row(page, "queues", queue)
     expect(line).not_to_contain_text("running ·")
 

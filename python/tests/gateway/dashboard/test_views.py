@@ -268,7 +268,7 @@ def test_the_dashboard_works_under_a_proxy_prefix(browser, mounted, client, orde
         expect(page.locator("#queue canvas")).to_have_count(4)
         page.locator("#queue").get_by_role("button", name="Limits").click()
         confirm(page, "Set limits")
-        expect(page.locator("#said")).to_contain_text("has no limits")
+        expect(page.locator("#said")).to_contain_text("nothing was changed")
         page.locator("#queue").get_by_role("link", name="broken").click()
         page.locator("#key").get_by_role("button", name="Retry").click()
         expect(page.locator("#said")).to_contain_text("will run once more")

@@ -59,7 +59,8 @@ class Queue:
         self.db, self.scope, self.open_session, self.jobs = db, scope, open_session, 0
 
     def limit(self, size):
-        self.db.rows(f"select pgbaton.{LIMITS[self.scope]}", size)
+        if size is not None:
+            self.db.rows(f"select pgbaton.{LIMITS[self.scope]}", size)
 
     def worker(self, name="w", job_types="xy"):
         return Worker(self.open_session(), name, job_types)

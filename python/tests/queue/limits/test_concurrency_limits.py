@@ -109,7 +109,7 @@ def test_changed_limits_apply_at_the_next_claim(db: Session) -> None:
     assert len(db.claim("q")) == 1
     db.rows("select pgbaton.set_queue_limits('q', 4)")
     assert len(db.claim("q")) == 3
-    db.rows("select pgbaton.set_queue_limits('q')")
+    db.rows("select pgbaton.set_queue_limits('q', reset => '{all}')")
     assert len(db.claim("q", 100)) == 12
 
 

@@ -1020,7 +1020,7 @@ def test_removing_a_key_rate_waits_for_a_claim_that_defers_a_job(
     claiming.begin()
     assert len(claiming.claim("q")) == 1
     assert info(claiming, job)[2] is not None
-    limits = ", key_rate_count => 2, key_rate_interval => '1 hour'" if change == "raised" else ""
+    limits = ", key_rate_count => 2" if change == "raised" else ", reset => '{key_rate_count}'"
     changing = db.start(f"select pgbaton.set_queue_limits('q'{limits})")
     changing.until_blocked(claiming)
     claiming.commit()

@@ -74,7 +74,7 @@ ALERTS = {
         "set_queue_limits('q', rate_count => 1, rate_interval => '1 day'), add('q', 2), work('q'),"
         " elapse('15 minutes'), beat()",
         "elapse('1 s')",
-        "set_queue_limits('q'), work('q')",
+        "set_queue_limits('q', reset => '{all}'), work('q')",
     ),
     "expired after failing": (
         "enqueue_job('q', expires_in => '90 s'), fail('q')",

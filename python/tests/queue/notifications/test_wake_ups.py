@@ -270,7 +270,7 @@ WAYS = {
         Way("enqueue_job('q', singleton_key => %(key)s, tags => '{tenant:a}')", Scene.add_tenants),
         Way("resume_tenant('q', 'default')", Scene.pause_tenant),
         Way("set_tenant_mode('q', false)", Scene.pause_tenant),
-        Way("set_tenant_limits('q')", Scene.fill_tenant),
+        Way("set_tenant_limits('q', reset => '{all}')", Scene.fill_tenant),
         Way("complete_job(job_id => %(job)s, lease_token => %(token)s)", Scene.fill_tenant),
     ]
 }  # fmt: skip

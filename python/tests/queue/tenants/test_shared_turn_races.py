@@ -52,7 +52,8 @@ def take(session: Session, size: int = 1, types: str = "") -> list[str]:
 def test_shares_are_equal_at_each_isolation_level(
     db: Session, level: str, max_running: int | None
 ) -> None:
-    db.rows("select pgbaton.set_tenant_limits('q', null, %s::integer)", max_running)
+    if max_running:
+        db.rows("select pgbaton.set_tenant_limits('q', null, %s::integer)", max_running)
     add(db, "a", "uvwxyz" * 2)
     add(db, "b", "x" * 12)
     starts = take(db) + take(db)
@@ -198,7 +199,8 @@ def test_a_wait_ends_with_the_pause_of_a_joint_turn(db: Session) -> None:
 def test_an_open_claim_keeps_only_its_own_jobs_from_others(
     db: Session, other: Session, small_tenants: int, max_running: int | None, types: str
 ) -> None:
-    db.rows("select pgbaton.set_queue_limits('q', %s::integer)", max_running)
+    if max_running:
+        db.rows("select pgbaton.set_queue_limits('q', %s::integer)", max_running)
     for tenant in range(small_tenants):
         add(db, str(tenant), types[tenant % len(types)])
     add(db, "big ", types * 20)
