@@ -1,6 +1,6 @@
 // Dead letters grouped by cause, each with actions for all of its jobs.
 import { $, el, keepRows, many, number, setText, setTime, turns } from "./dom.js";
-import { askJson } from "./gateway.js";
+import { askJson, queryOf } from "./gateway.js";
 import { bulkButtons } from "./acts.js";
 
 const FIRST = 500; // dead letters that are grouped for the first rows
@@ -14,7 +14,7 @@ export async function loadCauses(queue) {
   if (queue !== shownQueue) show(queue, [], "");
   try {
     for (const limit of rows.length === 0 ? [FIRST, ALL] : [ALL]) {
-      const found = await askJson(`ui/causes?${new URLSearchParams({ queue, limit })}`);
+      const found = await askJson(`ui/causes?${queryOf({ queue, limit })}`);
       if (!isLast()) return;
       const isPartial = found.jobs === limit;
       show(queue, found.rows, [

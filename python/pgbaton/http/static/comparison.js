@@ -1,6 +1,6 @@
 // A table of figures, each above its value in an earlier period, with filters and sorting.
 import { $, button, choose, clock, duration, el, keepRows, many, note, number, searchLink, setText, timeOf, turns, whileLoading } from "./dom.js";
-import { askJson } from "./gateway.js";
+import { askJson, queryOf } from "./gateway.js";
 
 const PAGE = 50;
 const ENOUGH = 10; // with fewer jobs, a doubling is chance
@@ -133,7 +133,7 @@ export class Comparison {
   async load() {
     const isLast = this.#turn();
     const [queue, period, earlier] = ["queue", "period", "earlier"].map((name) => this.#control(name).value);
-    const path = `${this.#view.path}?${new URLSearchParams({ queue, period, earlier_by: earlier || period })}`;
+    const path = `${this.#view.path}?${queryOf({ queue, period, earlier_by: earlier || period })}`;
     if (this.#found?.path !== path) {
       this.#found = null;
       this.#draw(PAGE);

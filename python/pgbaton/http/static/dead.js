@@ -1,6 +1,6 @@
 // Dead letters, the latest first.
 import { $, counted, el, jobLink, keepRows, keyLine, note, number, queueLink, scrolling, setText, setTime, turns, whileLoading } from "./dom.js";
-import { askJson } from "./gateway.js";
+import { askJson, queryOf } from "./gateway.js";
 import { jobButtons, offerBulk } from "./acts.js";
 import { loadCauses, showCauses } from "./causes.js";
 import { editButton } from "./payload.js";
@@ -15,7 +15,7 @@ export const loadDead = () => Promise.all([loadLetters(), loadCauses($("#dead-qu
 async function loadLetters() {
   const isLast = turn();
   const section = $("#dead");
-  const wanted = new URLSearchParams({ queue: $("#dead-queue").value, limit: PAGE + 1, offset: from });
+  const wanted = queryOf({ queue: $("#dead-queue").value, limit: PAGE + 1, offset: from });
   let found = [];
   try {
     found = await askJson(`ui/dead?${wanted}`);

@@ -19,8 +19,9 @@ function link(call, word, view, queue, ...more) {
 }
 
 // A filter of find_jobs, as the Jobs view spells it.
-function searchOf({ job_type: type, states, worker_id: worker, singleton_key: key, ...same }) {
-  return { ...same, ...(type !== undefined && typeFilter(type)), ...(states && { state: states.join() }), ...(worker && { worker }), ...(key && { key }) };
+function searchOf({ job_type: type, states, worker_id: worker, singleton_key: key, tags = [], ...same }) {
+  const single = { ...same, ...(type !== undefined && typeFilter(type)), ...(states && { state: states.join() }), ...(worker && { worker }), ...(key && { key }) };
+  return [...Object.entries(single), ...tags.map((tag) => ["tag", tag])];
 }
 
 const JOBS = { expired: "Expired jobs", retry: "Retrying jobs", "retry,failed": "Failing jobs" };

@@ -27,6 +27,9 @@ export async function askJson(path, options) {
   return body;
 }
 
+// The gateway refuses an empty value, so a field that was left empty is left out.
+export const queryOf = (fields) => new URLSearchParams(Object.entries(fields).filter(([, value]) => value !== ""));
+
 export const postText = (path, body) => askJson(path, {
   method: "POST",
   headers: { "Content-Type": "application/json" },

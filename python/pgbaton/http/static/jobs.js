@@ -143,11 +143,10 @@ function offerSelection() {
 export function searchOnce() {
   if ($("#jobs .nothing").textContent) return searchAgain();
   const given = new URLSearchParams(location.search);
-  filter = new URLSearchParams();
+  filter = new URLSearchParams([...given].filter(([name]) => name !== "after"));
   for (const field of $("#search").elements) {
     if (!field.name) continue;
     const value = given.get(field.name) ?? "";
-    if (value !== "") filter.set(field.name, value);
     if (field.type === "checkbox") field.checked = value === field.value;
     else field.value = value !== "" && TIMES.includes(field.name) ? toLocal(value) : value;
     Object.assign(field.dataset, { instant: value, shown: field.value });

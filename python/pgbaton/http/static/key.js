@@ -1,6 +1,6 @@
 // One key as a timeline: its finished jobs, the holder with its attempts, and the jobs that wait behind it.
 import { $, el, jobLink, many, note, now, number, payloadText, queueLink, setNow, setText, setTime, stateBadge, timeOf, turns } from "./dom.js";
-import { askJson, may } from "./gateway.js";
+import { askJson, may, queryOf } from "./gateway.js";
 import { jobButtons, pauseKeyButton } from "./acts.js";
 import { attemptList } from "./job.js";
 import { editButton } from "./payload.js";
@@ -73,7 +73,7 @@ async function findEarlier(view, live) {
     after = "";
     while (after !== null && jobs.size < view.wanted && isOpen(view)) {
       const limit = Math.min(MAX_ROWS, view.wanted - jobs.size);
-      const found = await askJson(`ui/jobs?${new URLSearchParams({ queue: view.queue, key: view.key, ...search, after, limit })}`);
+      const found = await askJson(`ui/jobs?${queryOf({ queue: view.queue, key: view.key, ...search, after, limit })}`);
       for (const job of found.jobs) jobs.set(job.id, job);
       after = found.next_after;
     }

@@ -1,6 +1,6 @@
 // Keys that are blocked, and keys that somebody paused.
 import { $, counted, el, jobLink, keepRows, keyLink, note, now, number, relative, setText, setTime, turns, whileLoading } from "./dom.js";
-import { askJson, may } from "./gateway.js";
+import { askJson, may, queryOf } from "./gateway.js";
 import { jobButtons, offerBulk, pauseKeyButton } from "./acts.js";
 import { stateName } from "./states.js";
 
@@ -20,7 +20,7 @@ const nameOf = (key) => `${key.queue}\n${key.singleton_key}`;
 export async function loadBlocked() {
   const isLast = turn();
   const section = $("#blocked");
-  const wanted = new URLSearchParams({ queue: $("#blocked-queue").value, key: $("#blocked-key").value, after: places.at(-1) });
+  const wanted = queryOf({ queue: $("#blocked-queue").value, key: $("#blocked-key").value, after: places.at(-1) });
   try {
     const found = await askJson(`ui/blocked?${wanted}`);
     if (!isLast()) return;
@@ -122,7 +122,7 @@ async function loadPaused(isLast) {
   section.hidden = $("#blocked").hidden || !may("list_paused_keys");
   if (section.hidden) return;
   try {
-    const found = await askJson(`ui/paused?${new URLSearchParams({ queue: $("#blocked-queue").value })}`);
+    const found = await askJson(`ui/paused?${queryOf({ queue: $("#blocked-queue").value })}`);
     if (!isLast()) return;
     paused = new Set(found.map(nameOf));
     showBlocked();
@@ -149,7 +149,7 @@ async function loadBlockedJobs(isLast) {
   const section = $("#blocked-jobs");
   let found = [];
   try {
-    if (may("blocked_jobs")) found = await askJson(`ui/blocked_jobs?${new URLSearchParams({ queue: $("#blocked-queue").value })}`);
+    if (may("blocked_jobs")) found = await askJson(`ui/blocked_jobs?${queryOf({ queue: $("#blocked-queue").value })}`);
     if (!isLast()) return;
     countUpTo(section, found, MOST_WAITING);
   } catch (error) {

@@ -1,6 +1,6 @@
 // Workers, schedules, and the audit.
 import { $, clock, el, jobLink, keepRows, keyLine, note, now, number, queueLink, relative, setCount, setText, setTime, timeOf, turns, whileLoading } from "./dom.js";
-import { askJson, isNarrowed } from "./gateway.js";
+import { askJson, isNarrowed, queryOf } from "./gateway.js";
 import { scheduleButtons } from "./acts.js";
 import { markSilent, offerRelease } from "./workers.js";
 
@@ -121,7 +121,7 @@ const auditTurn = turns();
 export async function loadAudit(before = null) {
   const isLast = auditTurn();
   const section = $("#audit");
-  const wanted = new URLSearchParams({ queue: $("#audit-queue").value, before: before ?? "" });
+  const wanted = queryOf({ queue: $("#audit-queue").value, before: before ?? "" });
   try {
     const found = await askJson(`ui/audit?${wanted}`);
     if (!isLast()) return;
