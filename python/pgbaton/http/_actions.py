@@ -6,9 +6,10 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import wraps
-from typing import Any
+from typing import Annotated, Any
 
-from starlette.datastructures import QueryParams
+from msgspec import Meta, Raw
+from psycopg.errors import InsufficientPrivilege
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -17,27 +18,50 @@ from pgbaton._client.aio.client import AsyncClient
 from pgbaton._client.aio.prior_state import is_already, is_schedule_paused, tenant_state
 from pgbaton._client.other_actions import other_actions
 from pgbaton._serde.arguments import JobSearch
-from pgbaton._util.text import plain
+from pgbaton._util.text import plain, quoted
 from pgbaton.errors import NotPermitted
-from pgbaton.http._responses import answer, job_id, queue_of, read_object, text
+from pgbaton.http._requests import (
+    MAX_INTEGER,
+    Closed,
+    exact,
+    instant_of,
+    job_id,
+    parse_query,
+    queue_of,
+)
+from pgbaton.http._responses import answer
 from pgbaton.http._routes import Endpoint, Route
-from pgbaton.http._search import instant_of, search_of
+from pgbaton.http._search import Filter, search_of
 from pgbaton.http._state import State, state_of
 
 STEP = 500
 COUNTED = 10_000
 MAX_SEARCH_CALLS = 5
-MAX_NUMBER = 2**31 - 1
 RUNS_AGAIN = ("retry", "requeue")
 """Actions after which a job may fail and match the filter again; see `stopping_at`."""
+
+Count = Annotated[int, Meta(gt=0, le=MAX_INTEGER)]
+Seconds = Annotated[float, Meta(gt=0, le=MAX_INTEGER)]
+
+
+class Nothing(Closed):
+    pass
+
+
+class Form(Closed):
+    """What a confirmation asks for, as its fields hold it."""
+
+    reason: str = ""
+    run_at: str = ""
+    priority: str = ""
+
 
 # One job ---------------------------------------------------------------------------------------
 
 
-async def act_on_job(request: Request) -> Response:
+async def act_on_job(request: Request, body: Form) -> Response:
     """POST /ui/queues/{queue}/jobs/{id}/{action}"""
     wanted = job_id(request.path_params["id"])
-    body = await read_object(request, "reason", "run_at", "priority")
     more = await apply_action(
         state_of(request).client, request.path_params["action"], queue_of(request), wanted, body
     )
@@ -45,16 +69,21 @@ async def act_on_job(request: Request) -> Response:
 
 
 async def apply_action(
-    client: AsyncClient, action: str, queue: str, wanted: int, body: dict[str, Any]
+    client: AsyncClient, action: str, queue: str, wanted: int, body: Form
 ) -> dict[str, str]:
     """Applies the action and returns any extra fields for the response."""
+    move = move_arguments(action, body)
+    if action in ("requeue", "cancel", "erase"):  # their functions take no queue
+        with suppress(InsufficientPrivilege):
+            if any(job.queue != queue for job in await client.list_jobs([wanted])):
+                raise HTTPException(404, f"there is no job {wanted} in this queue")
     match action:
         case "retry":
             await client.retry_job(queue, wanted)
         case "skip":
-            await client.skip_job(queue, wanted, reason_of(body))
+            await client.skip_job(queue, wanted, body.reason or None)
         case "stop_waiting":
-            await client.stop_waiting(queue, wanted, reason_of(body))
+            await client.stop_waiting(queue, wanted, body.reason or None)
         case "requeue":
             return {"id": str(await client.requeue_dead_job(wanted))}
         case "delete":
@@ -71,65 +100,66 @@ async def apply_action(
             if await client.delete_jobs(job_ids=[wanted]) == 0:
                 raise HTTPException(404, f"there is no job {wanted} that you may erase")
         case "reschedule":
-            return {"said": await client.reschedule_job(queue, wanted, run_at_of(body))}
+            return {"said": await client.reschedule_job(queue, wanted, **move)}
         case "priority":
-            return {"said": await client.change_priority(queue, wanted, priority_of(body))}
+            return {"said": await client.change_priority(queue, wanted, **move)}
         case other:
-            raise HTTPException(404, f"there is no action {other!r}")
+            raise HTTPException(404, f"there is no action {quoted(other)}")
     return {}
 
 
-async def retry_with_payload(request: Request) -> Response:
+class Correction(Closed):
+    payload: Raw
+    reason: str = ""
+    keep_progress: bool = False
+
+
+async def retry_with_payload(request: Request, body: Correction) -> Response:
     """POST /ui/queues/{queue}/jobs/{id}/retry_with_payload"""
     wanted = job_id(request.path_params["id"])
-    body = await read_object(request, "payload", "reason", "keep_progress", as_text="payload")
-    if "payload" not in body:
-        raise HTTPException(400, "the body has no payload")
-    if not isinstance(keep_progress := body.get("keep_progress"), bool | None):
-        raise HTTPException(400, "keep_progress is neither true nor false")
     retried = await state_of(request).client.retry_with_payload(
-        queue_of(request), wanted, body["payload"], reason_of(body), bool(keep_progress)
+        queue_of(request), wanted, exact(body.payload), body.reason or None, body.keep_progress
     )
     return answer({"ok": True, "id": str(retried)})
 
 
-def reason_of(body: dict[str, Any]) -> str | None:
-    return text("reason", body.get("reason", "")) or None
-
-
-def run_at_of(body: dict[str, Any]) -> datetime | None:
-    """None means now."""
-    given = text("run_at", body.get("run_at", ""))
-    return instant_of("run_at", given) if given else None
-
-
-def priority_of(body: dict[str, Any]) -> int:
-    given = text("priority", body.get("priority", ""))
-    try:
-        return int(given)
-    except ValueError as error:
-        raise HTTPException(400, "priority is not a whole number") from error
+def move_arguments(action: str, body: Form) -> dict[str, Any]:
+    """The extra argument of the actions that move jobs. An empty run_at means now."""
+    if action == "reschedule" and not body.priority:
+        return {"run_at": instant_of("run_at", body.run_at) if body.run_at else None}
+    if action in ("priority", "prioritize") and not body.run_at:
+        try:
+            return {"priority": int(body.priority)}
+        except ValueError:
+            raise HTTPException(400, "priority is not a whole number") from None
+    if body.run_at or body.priority:
+        raise HTTPException(400, "run_at is only for rescheduling, and priority for prioritizing")
+    return {}
 
 
 # All jobs that match ---------------------------------------------------------------------------
 
 
-async def act_on_all(request: Request) -> Response:
+class Step(Form, kw_only=True):
+    action: str
+    search: str
+    after: str = ""
+    before: str = ""
+    dry_run: bool = False
+
+
+async def act_on_all(request: Request, body: Step) -> Response:
     """POST /ui/act: one step of a bulk action, or of its dry run."""
     state = state_of(request)
-    body = await read_object(
-        request, "action", "search", "after", "before", "dry_run", "reason", "run_at", "priority"
-    )
-    action = text("action", body.get("action", ""))
-    dry_run = body.get("dry_run") is True
-    before = await started_at(state, text("before", body.get("before", "")))
-    search = search_of(QueryParams(text("search", body.get("search", ""))))
+    action, dry_run = body.action, body.dry_run
+    search = search_of(parse_query(body.search, Filter))
+    before = await started_at(state, body.before)
     step = await state.client.act_on_jobs(
         action,
         stopping_at(before, action, search),
-        reason_of(body),
+        body.reason or None,
         COUNTED if dry_run else STEP,
-        text("after", body.get("after", "")) or None,
+        body.after or None,
         dry_run,
         **({} if dry_run else move_arguments(action, body)),
     )
@@ -153,17 +183,6 @@ async def other_action(client: AsyncClient, action: str, search: JobSearch) -> A
     return None
 
 
-def move_arguments(action: str, body: dict[str, Any]) -> dict[str, Any]:
-    """The extra argument of the actions that move jobs."""
-    match action:
-        case "reschedule":
-            return {"run_at": run_at_of(body)}
-        case "prioritize":
-            return {"priority": priority_of(body)}
-        case _:
-            return {}
-
-
 async def started_at(state: State, before: str) -> datetime:
     """The database time of the first step."""
     return instant_of("before", before) if before else await state.clock()
@@ -179,10 +198,9 @@ def stopping_at(before: datetime, action: str, search: JobSearch) -> JobSearch:
 # Queues, keys, tenants, workers and schedules --------------------------------------------------
 
 
-async def act_on_queue(request: Request) -> Response:
+async def act_on_queue(request: Request, body: Nothing) -> Response:
     """POST /ui/queues/{queue}/{action}"""
     client = state_of(request).client
-    await read_object(request)
     acts: dict[str, Callable[[str], Awaitable[None]]] = {
         "pause": client.pause_queue,
         "resume": client.resume_queue,
@@ -193,40 +211,47 @@ async def act_on_queue(request: Request) -> Response:
     return done(was_so)
 
 
-async def act_on_key(request: Request) -> Response:
+class OfKey(Closed):
+    key: str
+
+
+async def act_on_key(request: Request, body: OfKey) -> Response:
     """POST /ui/queues/{queue}/keys/{action}"""
     client = state_of(request).client
-    body = await read_object(request, "key")
     acts: dict[str, Callable[[str, str], Awaitable[None]]] = {
         "pause": client.pause_key,
         "resume": client.resume_key,
     }
-    act, queue, key = known(acts, request), queue_of(request), text("key", body.get("key", ""))
+    act, queue, key = known(acts, request), queue_of(request), body.key
     was_so = await is_already(client, act == client.pause_key, queue, key)
     await act(queue, key)
     return done(was_so)
 
 
-async def act_on_tenant(request: Request) -> Response:
+class OfTenant(Closed):
+    tenant: str
+    seconds: Seconds | None = None
+    max_running: Count | None = None
+    rate_count: Count | None = None
+    rate_interval: Seconds | None = None
+
+
+async def act_on_tenant(request: Request, body: OfTenant) -> Response:
     """POST /ui/queues/{queue}/tenants/{action}"""
     client = state_of(request).client
-    queue = queue_of(request)
-    body = await read_object(
-        request, "tenant", "seconds", "max_running", "rate_count", "rate_interval"
-    )
-    tenant = text("tenant", body.get("tenant", ""))
+    queue, tenant = queue_of(request), body.tenant
     before = await tenant_state(client, queue, tenant)
     match request.path_params["action"]:
         case "pause":
-            await client.pause_tenant(queue, tenant, seconds_of(body, "seconds") or timedelta(0))
+            await client.pause_tenant(queue, tenant, timedelta(seconds=body.seconds or 0))
         case "resume":
             await client.resume_tenant(queue, tenant)
         case "limits":
-            counts = count_of(body, "max_running"), count_of(body, "rate_count")
-            interval = seconds_of(body, "rate_interval")
+            counts = body.max_running, body.rate_count
+            interval = timedelta(seconds=body.rate_interval) if body.rate_interval else None
             await client.set_tenant_limits(queue, tenant, *counts, interval)
         case other:
-            raise HTTPException(404, f"there is no action {other!r}")
+            raise HTTPException(404, f"there is no action {quoted(other)}")
     now = await tenant_state(client, queue, tenant)
     if before is None or now is None:
         return done(None)
@@ -238,37 +263,20 @@ def done(is_unchanged: bool | None, **more: Any) -> Response:
     return answer({"ok": True, **more} | ({"unchanged": True} if is_unchanged else {}))
 
 
-def count_of(body: dict[str, Any], name: str) -> int | None:
-    value = body.get(name)
-    if value is not None and not (type(value) is int and 0 < value <= MAX_NUMBER):
-        raise HTTPException(400, f"{name} is not a whole number above 0")
-    return value
+class OfWorker(Closed):
+    worker: str
 
 
-def seconds_of(body: dict[str, Any], name: str) -> timedelta | None:
-    value = body.get(name)
-    if value is None:
-        return None
-    if isinstance(value, bool) or not isinstance(value, int | float):
-        raise HTTPException(400, f"{name} is not a number of seconds")
-    if not 0 < value <= MAX_NUMBER:
-        raise HTTPException(400, f"{name} is out of range")
-    return timedelta(seconds=value)
-
-
-async def release_worker(request: Request) -> Response:
+async def release_worker(request: Request, body: OfWorker) -> Response:
     """POST /ui/workers/release"""
-    body = await read_object(request, "worker")
-    worker_id = text("worker", body.get("worker", ""))
-    released = await state_of(request).client.mark_worker_unresponsive(worker_id)
+    released = await state_of(request).client.mark_worker_unresponsive(body.worker)
     return answer({"ok": True, "released": released})
 
 
-async def act_on_schedule(request: Request) -> Response:
+async def act_on_schedule(request: Request, body: Nothing) -> Response:
     """POST /ui/schedules/{name}/{action}"""
     client = state_of(request).client
     name = str(request.path_params["name"])
-    await read_object(request)
     match request.path_params["action"]:
         case "run":
             return answer({"ok": True, "id": str(await client.run_schedule(name))})
@@ -277,13 +285,13 @@ async def act_on_schedule(request: Request) -> Response:
             next_run_at = await client.pause_schedule(name, action == "pause")
             return done(was_paused == (action == "pause"), next_run_at=plain(next_run_at))
         case other:
-            raise HTTPException(404, f"there is no action {other!r}")
+            raise HTTPException(404, f"there is no action {quoted(other)}")
 
 
 def known(acts: dict[str, Any], request: Request) -> Any:
     action = request.path_params["action"]
     if action not in acts:
-        raise HTTPException(404, f"there is no action {action!r}")
+        raise HTTPException(404, f"there is no action {quoted(action)}")
     return acts[action]
 
 
@@ -291,13 +299,13 @@ def action_route(path: str, endpoint: Endpoint) -> Route:
     """A route after which the caller's findings are read again."""
 
     @wraps(endpoint)
-    async def act(request: Request) -> Response:
-        response = await endpoint(request)
+    async def act(request: Request, body: Closed) -> Any:
+        response = await endpoint(request, body)
         state = state_of(request)
         state.gateway.watch(state.caller).findings.outdate()
         return response
 
-    return Route(path, act, ["POST"])
+    return Route(path, post=act)
 
 
 ROUTES = [

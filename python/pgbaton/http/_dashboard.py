@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from datetime import datetime
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 import psycopg
+from msgspec import Meta
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import FileResponse, Response
@@ -16,10 +17,11 @@ from pgbaton._util.text import plain
 from pgbaton.errors import InvalidState, UnknownJob
 from pgbaton.http._events import Events
 from pgbaton.http._insights import causes_of, job_rows
-from pgbaton.http._responses import answer, job_id, number
+from pgbaton.http._requests import job_id
+from pgbaton.http._responses import answer
 from pgbaton.http._rights import rights_of
 from pgbaton.http._routes import Route
-from pgbaton.http._search import search_of
+from pgbaton.http._search import Filter, InQueue, search_of
 from pgbaton.http._state import state_of
 from pgbaton.http._watch import for_browser
 from pgbaton.models import JobState
@@ -91,33 +93,42 @@ def shown(row: Any) -> Any:
     }
 
 
-async def jobs(request: Request) -> Response:
+class JobsQuery(Filter):
+    limit: Annotated[int, Meta(ge=1, le=PAGE)] = PAGE
+    after: str | None = None
+
+
+async def jobs(request: Request, query: JobsQuery) -> Response:
     """GET /ui/jobs"""
-    given = request.query_params
     client = state_of(request).client
-    limit = number(request, "limit", PAGE, 1, PAGE)
-    found = await client.find_jobs(search_of(given), limit, given.get("after") or None)
+    found = await client.find_jobs(search_of(query), query.limit, query.after)
     return answer({"jobs": await job_rows(client, found.job_ids), "next_after": found.next_after})
 
 
-async def dead(request: Request) -> Response:
+class DeadQuery(InQueue):
+    limit: Annotated[int, Meta(ge=1, le=MAX_DEAD)] = 50
+    offset: Annotated[int, Meta(ge=0, le=999_999_999)] = 0
+
+
+async def dead(request: Request, query: DeadQuery) -> Response:
     """GET /ui/dead"""
-    limit = number(request, "limit", 50, 1, MAX_DEAD)
-    offset = number(request, "offset", 0, 0, 999_999_999)
-    queue = request.query_params.get("queue") or None
-    rows = await state_of(request).client.list_dead_jobs(queue, limit, offset)
+    rows = await state_of(request).client.list_dead_jobs(query.queue, query.limit, query.offset)
     return answer([shown(row) for row in rows])
 
 
-async def blocked(request: Request) -> Response:
+class BlockedQuery(InQueue):
+    key: str | None = None
+    after: str | None = None
+
+
+async def blocked(request: Request, query: BlockedQuery) -> Response:
     """GET /ui/blocked: matching keys from `after` on. A long search may return a short page."""
-    given = request.query_params
     client = state_of(request).client
     ids: list[int] = []
-    after = given.get("after") or None
+    after = query.after
     for _ in range(MAX_SEARCH_CALLS):
         found = await client.find_blocked_keys(
-            given.get("queue") or None, given.get("key") or None, BLOCKED_PAGE - len(ids), after
+            query.queue, query.key, BLOCKED_PAGE - len(ids), after
         )
         ids += found.job_ids
         after = found.next_after
@@ -127,17 +138,15 @@ async def blocked(request: Request) -> Response:
     return answer({"rows": [for_browser(row) for row in rows], "next_after": after})
 
 
-async def blocked_jobs(request: Request) -> Response:
+async def blocked_jobs(request: Request, query: InQueue) -> Response:
     """GET /ui/blocked_jobs"""
-    queue = request.query_params.get("queue") or None
-    rows = await state_of(request).client.blocked_jobs(queue, MAX_BLOCKED_JOBS)
+    rows = await state_of(request).client.blocked_jobs(query.queue, MAX_BLOCKED_JOBS)
     return answer([for_browser(row) for row in rows])
 
 
-async def paused(request: Request) -> Response:
+async def paused(request: Request, query: InQueue) -> Response:
     """GET /ui/paused"""
-    queue = request.query_params.get("queue") or None
-    rows = await state_of(request).client.list_paused_keys(queue, MAX_PAUSED)
+    rows = await state_of(request).client.list_paused_keys(query.queue, MAX_PAUSED)
     return answer([plain(row) for row in rows])
 
 
@@ -152,14 +161,18 @@ async def schedules(request: Request) -> Response:
     )
 
 
-async def audit(request: Request) -> Response:
+class AuditQuery(InQueue):
+    job: str | None = None
+    before: str | None = None
+
+
+async def audit(request: Request, query: AuditQuery) -> Response:
     """GET /ui/audit"""
-    given = request.query_params
     rows = await state_of(request).client.list_audit(
-        given.get("queue") or None,
-        job_id(given["job"]) if given.get("job") else None,
+        query.queue,
+        job_id(query.job) if query.job else None,
         PAGE + 1,
-        job_id(given["before"]) if given.get("before") else None,
+        job_id(query.before) if query.before else None,
     )
     more = rows[PAGE - 1].id if len(rows) > PAGE else None
     return answer(

@@ -6,10 +6,10 @@ import json
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
-from typing import Any
+from typing import Annotated, Any
 
 import psycopg
-from starlette.exceptions import HTTPException
+from msgspec import Meta
 from starlette.requests import Request
 from starlette.responses import Response
 
@@ -17,8 +17,10 @@ from pgbaton._client.aio.client import AsyncClient
 from pgbaton._client.aio.tenant_counts import failures_of, lower_bounds, troubled
 from pgbaton._client.subscribers import with_subscribers
 from pgbaton.errors import UnknownJob
-from pgbaton.http._responses import answer, number, queue_of
+from pgbaton.http._requests import Closed, queue_of
+from pgbaton.http._responses import answer
 from pgbaton.http._routes import Route
+from pgbaton.http._search import InQueue
 from pgbaton.http._state import state_of
 from pgbaton.http._watch import for_browser, rows_or_error
 
@@ -70,15 +72,16 @@ def _value(part: Any) -> Any:
     return json.loads(part) if isinstance(part, str) else part
 
 
-async def key(request: Request) -> Response:
+class KeyQuery(Closed):
+    key: str
+    limit: Annotated[int, Meta(ge=1, le=1000)] = 20
+
+
+async def key(request: Request, query: KeyQuery) -> Response:
     """GET /ui/queues/{queue}/key?key=: the holder with its attempts, and the jobs behind it."""
     state = state_of(request)
     client = state.client
-    info = await client.get_key(
-        queue_of(request),
-        request.query_params.get("key", ""),
-        number(request, "limit", 20, 1, 1000),
-    )
+    info = await client.get_key(queue_of(request), query.key, query.limit)
     holder = [] if info.holder_id is None else await job_rows(client, [info.holder_id])
     attempts = await client.job_attempts(int(holder[0]["id"]), MAX_ATTEMPTS) if holder else []
     first = [info.holder_id] if info.holder_id is not None else info.waiting_ids[:1]
@@ -97,14 +100,16 @@ async def key(request: Request) -> Response:
     )
 
 
-async def overview(request: Request) -> Response:
+class OverviewQuery(Closed):
+    period: Annotated[str, Meta(pattern=rf"^({'|'.join(PERIODS)})\Z")] = "hour"
+    tenants_after: str | None = None
+
+
+async def overview(request: Request, query: OverviewQuery) -> Response:
     """GET /ui/queues/{queue}/overview: history, tenants, busiest keys, workers and settings."""
     client = state_of(request).client
     queue = queue_of(request)
-    period = request.query_params.get("period", "hour")
-    if period not in PERIODS:
-        raise HTTPException(400, f"period is one of {', '.join(PERIODS)}")
-    length, step = PERIODS[period]
+    length, step = PERIODS[query.period]
     history = await client.queue_history(queue, length, step)
     queues = await rows_or_error(client.list_queues())  # refused to a role that only monitors
     changes = await rows_or_error(client.setting_changes(queue, length, MAX_CHANGES + 1))
@@ -114,7 +119,7 @@ async def overview(request: Request) -> Response:
         "history": history,
         "changes": changes["rows"][:MAX_CHANGES] if "rows" in changes else None,
         "has_more_changes": changes.get("count", 0) > MAX_CHANGES,
-        "tenants": await _tenants(client, queue, request.query_params.get("tenants_after")),
+        "tenants": await _tenants(client, queue, query.tenants_after),
         "keys": await client.busiest_keys(queue),
         "workers": with_subscribers(
             queue, await client.list_workers(queue), await client.list_workers()
@@ -148,11 +153,13 @@ async def throughput(request: Request) -> Response:
         return answer({"queues": dict(await cursor.fetchall())})
 
 
-async def causes(request: Request) -> Response:
+class CausesQuery(InQueue):
+    limit: Annotated[int, Meta(ge=1, le=100_000)] = 100_000
+
+
+async def causes(request: Request, query: CausesQuery) -> Response:
     """GET /ui/causes: the most frequent causes among the latest `limit` dead letters."""
-    limit = number(request, "limit", 100_000, 1, 100_000)
-    queue = request.query_params.get("queue") or None
-    rows = await state_of(request).client.failure_causes(queue, limit)
+    rows = await state_of(request).client.failure_causes(query.queue, query.limit)
     jobs = sum(row.jobs for row in rows)
     return answer({"rows": for_browser(rows[:MAX_CAUSES]), "causes": len(rows), "jobs": jobs})
 

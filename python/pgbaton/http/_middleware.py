@@ -10,7 +10,8 @@ from starlette.responses import Response
 from starlette.routing import Match
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from pgbaton.http._responses import BodyTooLarge, refusal
+from pgbaton.http._requests import BodyTooLarge
+from pgbaton.http._responses import refusal
 from pgbaton.http._routes import Route
 from pgbaton.http._settings import Settings
 

@@ -10,7 +10,6 @@ from time import monotonic
 from typing import Any, Self
 
 import psycopg
-from psycopg_pool import PoolClosed, PoolTimeout
 
 from pgbaton._client.aio.caller import OwnConnection
 from pgbaton._connection.policy import Dsn, retry_delays
@@ -73,7 +72,7 @@ class Pool:
 
     async def _take(self, end: float) -> OwnConnection:
         if not self._is_open:
-            raise PoolClosed("the gateway is not running")
+            raise psycopg.OperationalError("the gateway is not running")
         if self._idle:
             return self._idle.pop()
         turn: asyncio.Future[OwnConnection] = asyncio.get_running_loop().create_future()
@@ -88,7 +87,9 @@ class Pool:
             else:
                 self._waiting.remove(turn)
             if isinstance(error, TimeoutError):
-                raise PoolTimeout(f"no connection within {ACQUIRE_TIMEOUT} s") from None
+                raise psycopg.OperationalError(
+                    f"no connection within {ACQUIRE_TIMEOUT} s"
+                ) from None
             raise
 
     async def _put(self, own: OwnConnection) -> None:

@@ -1,7 +1,8 @@
-"""The message endpoints, under /{queue}/api."""
+"""The message endpoints, under /{queue}/api. Their docstrings are the summaries in OpenAPI."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
@@ -10,87 +11,99 @@ from typing import Any
 import psycopg
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import Response
 
 from pgbaton._client.aio.client import AsyncClient
-from pgbaton._serde.json_text import write
+from pgbaton._util.text import quoted
 from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
-from pgbaton.http import _requests
+from pgbaton.http import _messages as api
 from pgbaton.http._deliveries import Delivery, DeliveryId, deliveries_of
 from pgbaton.http._events import Events
 from pgbaton.http._hub import worker_name
-from pgbaton.http._responses import answer, job_id, queue_of, status_of
+from pgbaton.http._requests import delivery_id, exact, given, instant_of, job_id, queue_of
+from pgbaton.http._responses import encode, status_of
 from pgbaton.http._routes import Route
 from pgbaton.http._state import State, state_of
-from pgbaton.models import DeadJob, JobOutcome, QueueLimits
+from pgbaton.models import DeadJob, JobOutcome
 from pgbaton.results import header_of
+
+OK = api.Ok(True)
+MAX_OUTCOMES = 100
 
 # Producing -------------------------------------------------------------------------------------
 
 
-async def enqueue(request: Request) -> Response:
-    """POST /queue/enqueue"""
-    body = await _requests.ENQUEUE.read(request)
-    client = state_of(request).client
-    given = enqueue_arguments(body.get("options", {}))
-    if "on_duplicate" not in given:
-        new_id = await client.enqueue_job(queue_of(request), body["value"], **given)
-        return answer({"ok": True, "id": str(new_id)})
-    [done] = await client.enqueue_jobs(queue_of(request), [{"payload": body["value"], **given}])  # type: ignore[typeddict-item]
+async def enqueue(request: Request, body: api.Enqueue) -> api.Enqueued:
+    """Add a message"""
+    client, payload = state_of(request).client, exact(body.value)
+    options = enqueue_arguments(body.options) if body.options else {}
+    if "on_duplicate" not in options:
+        new_id = await client.enqueue_job(queue_of(request), payload, **options)
+        return api.Enqueued(True, str(new_id))
+    [done] = await client.enqueue_jobs(queue_of(request), [{"payload": payload, **options}])  # type: ignore[typeddict-item]
     if done.job_id is None:
         raise HTTPException(409, done.outcome)
-    return answer({"ok": True, "id": str(done.job_id), "outcome": done.outcome})
+    return api.Enqueued(True, str(done.job_id), done.outcome)
 
 
-def enqueue_arguments(options: dict[str, Any]) -> dict[str, Any]:
-    """Translates the two options that do not map directly to an argument of enqueue_job."""
-    given = dict(options)
-    if given.get("backoff_schedule") == []:
-        del given["backoff_schedule"]
-        given["max_attempts"] = 1
-    if "result_token" in given:
-        given["headers"] = header_of(given.pop("result_token"))
-    return given
+def enqueue_arguments(options: api.Options) -> dict[str, Any]:
+    found = given(options)
+    for name in found.keys() & {"delay", "debounce", "max_wait", "expires_in"}:
+        found[name] = timedelta(milliseconds=found[name])
+    if schedule := found.pop("backoff_schedule", None):
+        found["backoff_schedule"] = [timedelta(milliseconds=delay) for delay in schedule]
+    elif schedule == []:
+        found["max_attempts"] = 1
+    if "expires_at" in found:
+        found["expires_at"] = instant_of("expiresAt", found["expires_at"])
+    if "after" in found:
+        found["after"] = [job_id(parent) for parent in found["after"]]
+    if "result_token" in found:
+        found["headers"] = header_of(result_token("resultToken", found.pop("result_token")))
+    return found
+
+
+def result_token(name: str, token: str) -> str:
+    if not re.fullmatch(api.RESULT_TOKEN, token):
+        raise HTTPException(400, f"{name} is not 16 to 255 ASCII characters without spaces")
+    return token
 
 
 # Consuming -------------------------------------------------------------------------------------
 
 
-async def poll(request: Request) -> Response:
-    """GET /queue/poll"""
+async def poll(request: Request) -> api.Polled:
+    """Take a message"""
     state = state_of(request)
     queue = queue_of(request)
     # One id for each queue: while an id holds a suspect job, its claims are restricted.
     worker_id = worker_name(f"{queue}: {state.caller.name}")
     jobs = await state.client.claim_job_batch(worker_id, [queue], batch_size=1)
     deliveries = await deliveries_of(state.client, queue, jobs)
-    return answer({"message": message_of(deliveries[0]) if deliveries else None})
+    return api.Polled(message_of(deliveries[0]) if deliveries else None)
 
 
-def message_of(delivery: Delivery) -> dict[str, Any]:
-    job = delivery.job
-    return {"id": str(delivery.id), "value": job.payload, "attempts": job.attempt}
+def message_of(delivery: Delivery) -> api.Message:
+    return api.Message(str(delivery.id), delivery.job.payload, delivery.job.attempt)
 
 
 PING = b"event: ping\ndata:\n\n"
 
 
-def event(name: str, message: dict[str, Any]) -> bytes:
+def event(name: str, message: api.Message | api.Ack) -> bytes:
     # Text from jsonb has no line feed and no lone surrogate, so it is safe on one data line.
-    return f"event: {name}\nid: {message['id']}\ndata: {write(message)}\n\n".encode()
+    return f"event: {name}\nid: {message.id}\ndata: ".encode() + encode(message) + b"\n\n"
 
 
-async def listen(request: Request) -> Response:
-    """GET /queue/listen"""
+async def listen(request: Request, query: api.Listen) -> Events:
+    """Stream messages"""
     state = state_of(request)
-    capacity = _requests.CAPACITY.read(request)
     try:
         await state.hub(queue_of(request)).check()
     except psycopg.Error as error:
         # An EventSource never reconnects after an error status, so the stream waits instead.
         if status_of(error) != 503:
             raise
-    return Events(events_of(state, queue_of(request), capacity), state.gateway.stopping)
+    return Events(events_of(state, queue_of(request), query.capacity), state.gateway.stopping)
 
 
 async def events_of(state: State, queue: str, capacity: int) -> AsyncGenerator[bytes]:
@@ -102,7 +115,7 @@ async def events_of(state: State, queue: str, capacity: int) -> AsyncGenerator[b
         while not stream.has_ended:
             item = await stream.next(state.settings.ping)
             if isinstance(item, DeliveryId):
-                yield event("cancel", {"id": str(item)})
+                yield event("cancel", api.Ack(str(item)))
             elif item is None:
                 if not stream.has_ended:
                     yield PING
@@ -115,18 +128,17 @@ async def events_of(state: State, queue: str, capacity: int) -> AsyncGenerator[b
 # Acknowledging ---------------------------------------------------------------------------------
 
 
-async def ack(request: Request) -> Response:
-    """POST /queue/ack"""
-    wanted = (await _requests.ACK.read(request))["id"]
+async def ack(request: Request, body: api.Ack) -> api.Ok:
+    """Acknowledge a message"""
+    wanted = delivery_id(body.id)
     async with finishing(request, wanted) as token:
         await state_of(request).client.complete_job(wanted.job_id, lease_token=token)
-    return answer({"ok": True})
+    return OK
 
 
-async def nack(request: Request) -> Response:
-    """POST /queue/nack"""
-    body = await _requests.NACK.read(request)
-    wanted, message = body["id"], body.get("error_message") or "rejected by its consumer"
+async def nack(request: Request, body: api.Nack) -> api.Ok:
+    """Reject a message for a retry"""
+    wanted, message = delivery_id(body.id), body.error_message or "rejected by its consumer"
     client = state_of(request).client
     async with finishing(request, wanted) as token:
         try:
@@ -136,7 +148,7 @@ async def nack(request: Request) -> Response:
                 await client.acknowledge_cancellation(wanted.job_id, True, token)
             except InvalidState:
                 raise error from None
-    return answer({"ok": True})
+    return OK
 
 
 @asynccontextmanager
@@ -174,27 +186,21 @@ async def lease_token_of(client: AsyncClient, queue: str, wanted: DeliveryId) ->
 # Looking and repairing -------------------------------------------------------------------------
 
 
-async def stats(request: Request) -> Response:
-    """GET /queue/stats"""
+async def stats(request: Request) -> api.Stats:
+    """Count messages"""
     [found] = await state_of(request).client.live_stats(queue_of(request))
     pending = found.pending + found.scheduled + found.waiting + found.retrying + found.recovered
-    return answer(
-        {
-            "pending": pending,
-            "processing": found.processing,
-            "dlq": found.dlq,
-            "total": pending + found.processing + found.dlq,
-        }
-    )
+    return api.Stats(pending, found.processing, found.dlq, pending + found.processing + found.dlq)
 
 
-async def outcomes(request: Request) -> Response:
-    """GET /queue/outcomes?id=&wait="""
-    wanted = _requests.OUTCOME_IDS.read(request)
-    wait = _requests.OUTCOME_WAIT.read(request)
-    token = _requests.OUTCOME_TOKEN.read(request)
+async def outcomes(request: Request, query: api.Wait) -> list[api.Outcome]:
+    """Get the outcomes of up to 100 finished messages"""
+    wanted, wait = list(dict.fromkeys(map(job_id, query.id))), query.wait
+    if len(wanted) > MAX_OUTCOMES:
+        raise HTTPException(400, f"there are {len(wanted)} ids: {MAX_OUTCOMES} at most")
     client = state_of(request).client
-    if token is not None:
+    if tokens := request.headers.getlist("Result-Token"):
+        token = result_token("Result-Token", ", ".join(tokens))  # so a second one is refused
         for outcome in await client.wait_for_results(wanted, token, timedelta(0)):
             if outcome.state is None:
                 raise HTTPException(404, f"there is no message {outcome.job_id} with this token")
@@ -205,30 +211,19 @@ async def outcomes(request: Request) -> Response:
             if one not in here:
                 raise HTTPException(404, f"there is no message {one} in this queue")
         ended = await client.wait_for_outcomes(wanted, timedelta(seconds=wait))
-    return answer([outcome_message(outcome) for outcome in ended])
+    return [outcome_message(outcome) for outcome in ended]
 
 
-def outcome_message(outcome: JobOutcome) -> dict[str, Any]:
-    return {
-        "id": str(outcome.job_id),
-        "state": outcome.state,
-        "resolution": outcome.resolution,
-        "result": outcome.result,
-        "errorMessage": outcome.error_message,
-        "endedAt": epoch(outcome.ended_at) if outcome.ended_at else None,
-    }
+def outcome_message(one: JobOutcome) -> api.Outcome:
+    at = epoch(one.ended_at) if one.ended_at else None
+    return api.Outcome(
+        str(one.job_id), one.state, one.resolution, one.result, one.error_message, at
+    )
 
 
-def dead_message(job: DeadJob) -> dict[str, Any]:
-    return {
-        "id": str(job.id),
-        "originalId": str(job.id),
-        "value": job.payload,
-        "attempts": job.attempts,
-        "errorMessage": job.error_message,
-        "originalCreatedAt": epoch(job.created_at),
-        "failedAt": epoch(job.failed_at),
-    }
+def dead_message(job: DeadJob) -> api.DeadMessage:
+    name, times = str(job.id), (epoch(job.created_at), epoch(job.failed_at))
+    return api.DeadMessage(name, name, job.payload, job.attempts, job.error_message, *times)
 
 
 def epoch(instant: datetime) -> int:
@@ -236,15 +231,16 @@ def epoch(instant: datetime) -> int:
     return int(instant.timestamp() * 1000)
 
 
-async def dead_all(request: Request) -> Response:
-    """GET and DELETE /queue/dlq"""
-    if request.method == "DELETE":
-        count = await state_of(request).client.purge_dead_jobs(queue_of(request))
-        return answer({"deletedCount": count})
-    limit = _requests.DEAD_LIMIT.read(request)
-    offset = _requests.DEAD_OFFSET.read(request)
-    jobs = await state_of(request).client.list_dead_jobs(queue_of(request), limit, offset)
-    return answer([dead_message(job) for job in jobs])
+async def dead_list(request: Request, query: api.Page) -> list[api.DeadMessage]:
+    """List dead letters, the latest first"""
+    client = state_of(request).client
+    jobs = await client.list_dead_jobs(queue_of(request), query.limit, query.offset)
+    return [dead_message(job) for job in jobs]
+
+
+async def dead_purge(request: Request) -> api.Purged:
+    """Delete all dead letters that hold no key"""
+    return api.Purged(await state_of(request).client.purge_dead_jobs(queue_of(request)))
 
 
 async def dead_one(request: Request) -> DeadJob:
@@ -256,81 +252,74 @@ async def dead_one(request: Request) -> DeadJob:
     return job
 
 
-async def dead_by_id(request: Request) -> Response:
-    """GET and DELETE /queue/dlq/{id}"""
+async def dead_get(request: Request) -> api.DeadMessage:
+    """Get a dead letter"""
+    return dead_message(await dead_one(request))
+
+
+async def dead_delete(request: Request) -> api.Ok:
+    """Delete a dead letter"""
+    await state_of(request).client.delete_dead_job((await dead_one(request)).id)
+    return OK
+
+
+async def dead_requeue(request: Request) -> api.Requeued:
+    """Requeue a dead letter"""
     job = await dead_one(request)
-    if request.method == "DELETE":
-        await state_of(request).client.delete_dead_job(job.id)
-        return answer({"ok": True})
-    return answer(dead_message(job))
+    return api.Requeued(True, str(await state_of(request).client.requeue_dead_job(job.id)))
 
 
-async def dead_requeue(request: Request) -> Response:
-    """POST /queue/dlq/{id}/requeue"""
-    job = await dead_one(request)
-    new_id = await state_of(request).client.requeue_dead_job(job.id)
-    return answer({"ok": True, "newId": str(new_id)})
+async def get_limits(request: Request) -> api.Limits:
+    """Get the concurrency and rate limits"""
+    queue, client = queue_of(request), state_of(request).client
+    if all(info.queue != queue for info in await client.list_queues()):
+        raise HTTPException(404, f"there is no queue {quoted(queue)} on which you may operate")
+    return await limits_of(client, queue)
 
 
-async def limits(request: Request) -> Response:
-    """GET and PUT /queue/limits"""
-    queue = queue_of(request)
-    client = state_of(request).client
-    if request.method == "PUT":
-        body = await _requests.LIMITS.read(request)
-        given = {name: value for name, value in body.items() if value is not None}
-        await client.set_queue_limits(queue, **given)
-    elif all(info.queue != queue for info in await client.list_queues()):
-        raise HTTPException(404, f"there is no queue {queue!r} on which you may operate")
-    found = [one for one in await client.list_queue_limits() if one.queue == queue]
-    return answer(limits_message(found[0] if found else None))
-
-
-def in_milliseconds(interval: timedelta | None) -> int | None:
-    return None if interval is None else interval // timedelta(milliseconds=1)
-
-
-def limits_message(found: QueueLimits | None) -> dict[str, Any]:
-    """The limits as JSON, where null means no limit."""
-    if found is None:
-        return dict.fromkeys((*_requests.LIMITS.optional, "running", "nextStartAt"))
-    return {
-        "maxRunning": found.max_running,
-        "keyLimit": found.key_limit,
-        "rateCount": found.rate_count,
-        "rateInterval": in_milliseconds(found.rate_interval),
-        "rateBurst": found.rate_burst,
-        "keyRateCount": found.key_rate_count,
-        "keyRateInterval": in_milliseconds(found.key_rate_interval),
-        "keyRateBurst": found.key_rate_burst,
-        "running": found.running,
-        "nextStartAt": epoch(found.next_start_at) if found.next_start_at else None,
+async def put_limits(request: Request, body: api.SetLimits) -> api.Limits:
+    """Set all limits; omitted limits are removed"""
+    queue, client = queue_of(request), state_of(request).client
+    limits: dict[str, Any] = {
+        name: timedelta(milliseconds=value) if name.endswith("interval") else value
+        for name, value in given(body).items()
+        if value is not None
     }
+    await client.set_queue_limits(queue, **limits)
+    return await limits_of(client, queue)
 
 
-async def keys(request: Request) -> Response:
-    """GET /keys?prefix="""
-    entries = await state_of(request).client.kv_list(_requests.KEY_PREFIX.read(request))
-    return answer(
-        [
-            {"key": entry.key, "value": entry.value, "updatedAt": epoch(entry.updated_at)}
-            for entry in entries
-        ]
-    )
+async def limits_of(client: AsyncClient, queue: str) -> api.Limits:
+    found = next((one for one in await client.list_queue_limits() if one.queue == queue), None)
+    names = api.Limits.__struct_fields__ if found else ()
+    return api.Limits(*(in_milliseconds(getattr(found, name)) for name in names))
+
+
+def in_milliseconds(value: Any) -> Any:
+    """Converts times and durations, and leaves other values."""
+    if isinstance(value, timedelta):
+        return value // timedelta(milliseconds=1)
+    return epoch(value) if isinstance(value, datetime) else value
+
+
+async def keys(request: Request, query: api.Prefix) -> list[api.KeyValue]:
+    """List the values stored for messages that were not delivered"""
+    entries = await state_of(request).client.kv_list(query.prefix)
+    return [api.KeyValue(list(one.key), one.value, epoch(one.updated_at)) for one in entries]
 
 
 API = "/{queue}/api"
 ROUTES = [
-    Route(API + "/queue/enqueue", enqueue, ["POST"]),
+    Route(API + "/queue/enqueue", post=enqueue),
     Route(API + "/queue/listen", listen, acts=True),
     Route(API + "/queue/poll", poll, acts=True),
-    Route(API + "/queue/ack", ack, ["POST"]),
-    Route(API + "/queue/nack", nack, ["POST"]),
+    Route(API + "/queue/ack", post=ack),
+    Route(API + "/queue/nack", post=nack),
     Route(API + "/queue/stats", stats),
     Route(API + "/queue/outcomes", outcomes, acts=True),
-    Route(API + "/queue/limits", limits, ["GET", "PUT"]),
-    Route(API + "/queue/dlq", dead_all, ["GET", "DELETE"]),
-    Route(API + "/queue/dlq/{id}", dead_by_id, ["GET", "DELETE"]),
-    Route(API + "/queue/dlq/{id}/requeue", dead_requeue, ["POST"]),
+    Route(API + "/queue/limits", get_limits, put=put_limits),
+    Route(API + "/queue/dlq", dead_list, delete=dead_purge),
+    Route(API + "/queue/dlq/{id}", dead_get, delete=dead_delete),
+    Route(API + "/queue/dlq/{id}/requeue", post=dead_requeue),
     Route(API + "/keys", keys),
 ]

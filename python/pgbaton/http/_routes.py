@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import lru_cache
-from typing import Any
+from typing import Any, get_type_hints
 from urllib.parse import quote, unquote
 
 from starlette import routing
@@ -13,9 +13,38 @@ from starlette.responses import Response
 from starlette.routing import Match
 from starlette.types import Scope
 
-Endpoint = Callable[[Request], Awaitable[Response]]
+from pgbaton.http._requests import Closed, parse_query, read_body
+from pgbaton.http._responses import encode
+
+Endpoint = Callable[..., Awaitable[Any]]
 FIRST = "{queue}"
 """As the first segment, this parameter absorbs all segments that the rest of the route leaves."""
+
+
+class Operation:
+    """An endpoint, whose annotations say what it takes as `query` and `body`.
+
+    It returns a Response, or else Structs to send as JSON.
+    """
+
+    def __init__(self, endpoint: Endpoint) -> None:
+        hints = get_type_hints(endpoint)
+        self.endpoint = endpoint
+        self.query: type[Closed] = hints.get("query", Closed)
+        self.body: type[Closed] | None = hints.get("body")
+        self.result = hints["return"]
+
+    async def arguments(self, request: Request) -> dict[str, Closed]:
+        found = {}
+        query = parse_query(request.scope["query_string"].decode(), self.query)
+        if self.query is not Closed:
+            found["query"] = query
+        headers = request.headers
+        if self.body is not None:
+            found["body"] = await read_body(request, self.body)
+        elif headers.get("content-length", "0") != "0" or "transfer-encoding" in headers:
+            await read_body(request, Closed, may_be_empty=True)
+        return found
 
 
 class Route(routing.Route):
@@ -23,24 +52,38 @@ class Route(routing.Route):
 
     Args:
         path (str): segments, of which those in braces are parameters.
-        endpoint (Endpoint): the request handler.
-        methods (Sequence[str]): GET implies HEAD.
-        is_open (bool): needs no token and is harmless when called from another origin.
+        get (Endpoint): answers GET and HEAD.
+        is_open (bool): needs no token, takes no input, and is harmless when called from another
+            origin.
         acts (bool): its GET claims messages, writes or never ends, so HEAD does not run it.
+        others (Endpoint): by their methods.
     """
 
     def __init__(
         self,
         path: str,
-        endpoint: Endpoint,
-        methods: Sequence[str] = ("GET",),
+        get: Endpoint | None = None,
         *,
         is_open: bool = False,
         acts: bool = False,
+        **others: Endpoint,
     ) -> None:
-        super().__init__(path, without_head(endpoint) if acts else endpoint, methods=methods)
+        endpoints = ({"get": get} if get else {}) | others
+        self.operations = {method.upper(): Operation(one) for method, one in endpoints.items()}
+        super().__init__(path, self._answer, methods=list(self.operations))
         self.is_open = is_open
+        self._acts = acts
         self._wanted = path.split("/")[1:]
+
+    async def _answer(self, request: Request) -> Response:
+        if request.method == "HEAD" and self._acts:
+            return Response()
+        operation = self.operations["GET" if request.method == "HEAD" else request.method]
+        arguments = {} if self.is_open else await operation.arguments(request)
+        result = await operation.endpoint(request, **arguments)
+        if isinstance(result, Response):
+            return result
+        return Response(encode(result), media_type="application/json")
 
     def matches(self, scope: Scope) -> tuple[Match, Scope]:
         if scope["type"] != "http":
@@ -66,15 +109,6 @@ class Route(routing.Route):
             elif name != value:
                 return None
         return parameters
-
-
-def without_head(endpoint: Endpoint) -> Endpoint:
-    """Answers HEAD with an empty response, without running the endpoint."""
-
-    async def answer(request: Request) -> Response:
-        return Response() if request.method == "HEAD" else await endpoint(request)
-
-    return answer
 
 
 def sent(scope: Scope) -> Sequence[str]:

@@ -1,71 +1,70 @@
-"""Parses the dashboard's job filter from a query string."""
+"""The dashboard's job filter, as a query string spells it."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from datetime import datetime
-from typing import Any, cast
+import json
+from typing import Annotated, Any, cast
 
+from msgspec import UNSET, Meta, UnsetType, field
 from starlette.exceptions import HTTPException
 
 from pgbaton._serde.arguments import JobSearch
 from pgbaton._serde.json_text import checked
-from pgbaton.http._responses import job_id, whole_number
+from pgbaton.http._requests import Closed, given, instant_of, job_id
 
-TEXTS = {
-    "queue": "queue",
-    "type": "job_type",
-    "key": "singleton_key",
-    "worker": "worker_id",
-    "error": "error",
-    "cause": "cause",
-    "text": "text",
-}
-FLAGS = ("holds_key", "lost_lease")
 TIMES = ("created_after", "created_before", "ended_after", "ended_before")
 
 
-def search_of(given: Mapping[str, str]) -> JobSearch:
-    """The filter in a query string. Empty values are ignored."""
-    search: dict[str, Any] = {
-        name: given[parameter] for parameter, name in TEXTS.items() if given.get(parameter)
-    }
-    if given.get("state"):
-        search["states"] = given["state"].split(",")
-    if given.get("tag"):
-        search["tags"] = [given["tag"]]
-    if given.get("ids"):
-        search["ids"] = [job_id(part) for part in given["ids"].split(",")]
-    if given.get("min_attempts"):
-        search["min_attempts"] = whole_number("min_attempts", given["min_attempts"], 1, 999_999_999)
-    if given.get("untyped") and flag_of("untyped", given["untyped"]):
+class InQueue(Closed):
+    queue: str | None = None
+
+
+class Filter(Closed):
+    queue: str | UnsetType = UNSET
+    job_type: str | UnsetType = field(default=UNSET, name="type")
+    untyped: Annotated[str, Meta(pattern="^true$")] | UnsetType = UNSET
+    singleton_key: str | UnsetType = field(default=UNSET, name="key")
+    worker_id: str | UnsetType = field(default=UNSET, name="worker")
+    state: str | UnsetType = UNSET
+    tag: str | UnsetType = UNSET
+    ids: str | UnsetType = UNSET
+    error: str | UnsetType = UNSET
+    cause: str | UnsetType = UNSET
+    text: str | UnsetType = UNSET
+    payload: str | UnsetType = UNSET
+    min_attempts: Annotated[int, Meta(ge=1, le=999_999_999)] | UnsetType = UNSET
+    holds_key: bool | UnsetType = UNSET
+    lost_lease: bool | UnsetType = UNSET
+    created_after: str | UnsetType = UNSET
+    created_before: str | UnsetType = UNSET
+    ended_after: str | UnsetType = UNSET
+    ended_before: str | UnsetType = UNSET
+
+
+def search_of(query: Filter) -> JobSearch:
+    """The filter for find_jobs."""
+    search = {name: part for name, part in given(query).items() if name in Filter.__struct_fields__}
+    if "state" in search:
+        search["states"] = search.pop("state").split(",")
+    if "tag" in search:
+        search["tags"] = [search.pop("tag")]
+    if "ids" in search:
+        search["ids"] = [job_id(part) for part in search["ids"].split(",")]
+    if search.pop("untyped", None):
         if "job_type" in search:
             raise HTTPException(400, "search for a type or for untyped jobs, not both")
         search["job_type"] = ""
-    search |= {name: flag_of(name, given[name]) for name in FLAGS if given.get(name)}
-    search |= {name: instant_of(name, given[name]) for name in TIMES if given.get(name)}
-    if given.get("payload"):
+    search |= {name: instant_of(name, search[name]) for name in TIMES if name in search}
+    if "payload" in search:
         try:
-            search["payload"] = checked(given["payload"])
+            search["payload"] = checked(search["payload"])
+            json.loads(search["payload"], object_pairs_hook=_refuse_repeats, parse_int=str)
         except (ValueError, RecursionError) as error:
             raise HTTPException(400, 'payload is not JSON such as {"order": 17}') from error
     return cast(JobSearch, search)
 
 
-def flag_of(name: str, text: str) -> bool:
-    if text not in ("true", "false"):
-        raise HTTPException(400, f"{name} is true or false")
-    return text == "true"
-
-
-def instant_of(name: str, text: str) -> datetime:
-    """Parses an ISO 8601 timestamp."""
-    try:
-        instant = datetime.fromisoformat(text)
-    except ValueError as error:
-        raise HTTPException(
-            400, f"{name} is not a timestamp such as 2030-01-31T12:00:00Z"
-        ) from error
-    if instant.tzinfo is None:
-        raise HTTPException(400, f"{name} has no time zone: 2030-01-31T12:00:00Z")
-    return instant
+def _refuse_repeats(pairs: list[tuple[str, Any]]) -> None:
+    """jsonb would keep only the last of two conditions on one key."""
+    if len(dict(pairs)) < len(pairs):
+        raise HTTPException(400, "payload has a key twice")

@@ -21,7 +21,7 @@ from outages import BlackHole
 from polling import poll
 from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
-from psycopg_pool import ConnectionPool, PoolTimeout
+from psycopg_pool import ConnectionPool
 from rich.console import Console
 from servers import installed_server
 from test_pgbouncer import bouncer_to
@@ -534,7 +534,7 @@ def test_the_pool_shares_the_connections_that_it_can_get(dsn, monkeypatch):
             await asyncio.gather(*(use(pool, number) for number in range(20)))
             async with pool.connection():
                 monkeypatch.setattr(_pool, "ACQUIRE_TIMEOUT", 0.01)
-                with pytest.raises(PoolTimeout):
+                with pytest.raises(psycopg.OperationalError, match="no connection within"):
                     await use(pool, "late")
             await use(pool, 20)
 

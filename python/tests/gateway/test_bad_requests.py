@@ -45,7 +45,12 @@ def path(queue: str) -> str:
         b'{"value": "\\u0000"}',
         b'{"value": "\\ud800"}',
         b'{"value": 1}\xff',
-        b"[" * 100_000,
+        b'{"value": 1, "options": {"tags": {}}}',
+        b'{"value": 1, "options": {"delay": NaN}}',
+        b'{"value": 1, "options": {"delay": 1, "delay": 2}}',
+        b'{"value": 1, "v\\u0061lue": 2}',
+        pytest.param(b"[" * 100_000, id="open lists"),
+        pytest.param(b'{"value": ' + b"[" * 40_000 + b"]" * 40_000 + b"}", id="deep value"),
     ],
 )
 def test_an_invalid_body_is_refused(gateway: Served, path: str, body: bytes) -> None:
@@ -57,19 +62,16 @@ def test_an_invalid_body_is_refused(gateway: Served, path: str, body: bytes) -> 
 @pytest.mark.parametrize(
     ("options", "said"),
     [
-        ({"tags": ["a", 1]}, "entry 2 of tags is not a string"),
-        ({"tags": ["a", "b", None]}, "entry 3 of tags is not a string"),
+        ({"tags": ["a", 1]}, "`str`, got `int` - at `$.options.tags[1]`"),
+        ({"tags": ["a", "b", None]}, "`str`, got `null` - at `$.options.tags[2]`"),
         ({"tags": ["a", ""]}, "tag 2 is empty or longer than 255 bytes"),
         ({"tags": ["a", "b", "x" * 256]}, "tag 3 is empty or longer than 255 bytes"),
-        ({"tags": "a"}, "tags is not a list"),
-        ({"backoffSchedule": [1, 2.5]}, "entry 2 of backoffSchedule is not a whole number"),
-        ({"backoffSchedule": [0, 1, -1]}, "entry 3 of backoffSchedule is not a whole number"),
-        ({"backoffSchedule": [True]}, "entry 1 of backoffSchedule is not a whole number"),
-        ({"keysIfUndelivered": [["a"], "b"]}, "entry 2 of keysIfUndelivered is not a list"),
-        (
-            {"keysIfUndelivered": [["a"], ["b", 1]]},
-            "entry 2 of entry 2 of keysIfUndelivered is not a string",
-        ),
+        ({"tags": "a"}, "`array`, got `str` - at `$.options.tags`"),
+        ({"backoffSchedule": [1, 2.5]}, "`float` - at `$.options.backoffSchedule[1]`"),
+        ({"backoffSchedule": [0, 1, -1]}, ">= 0 - at `$.options.backoffSchedule[2]`"),
+        ({"backoffSchedule": [True]}, "`bool` - at `$.options.backoffSchedule[0]`"),
+        ({"keysIfUndelivered": [["a"], "b"]}, "at `$.options.keysIfUndelivered[1]`"),
+        ({"keysIfUndelivered": [["a"], ["b", 1]]}, "at `$.options.keysIfUndelivered[1][1]`"),
         ({"keysIfUndelivered": [["a"], ["b"], []]}, "entry 3 is invalid"),
         ({"keysIfUndelivered": [["a" * 1100]]}, "entry 1 is invalid"),
     ],
@@ -143,7 +145,7 @@ def test_head_opens_no_stream(gateway: Served, client: Client, path: str, queue:
     assert client.live_stats(queue)[0].pending == 1
 
 
-@pytest.mark.parametrize("query", ["limit=-1", "limit=x", "limit=1001", "offset=1e3", "limit="])
+@pytest.mark.parametrize("query", ["limit=-1", "limit=x", "limit=1001", "offset=1.5", "limit="])
 def test_a_query_out_of_range(gateway: Served, path: str, query: str) -> None:
     assert gateway.status("GET", f"{path}/dlq?{query}") == 400
 

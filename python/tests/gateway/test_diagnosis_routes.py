@@ -52,7 +52,7 @@ def test_repeated_and_untyped_jobs_are_found(gateway, client, queue, lost):
         "lost_lease=true": [lost],
         "lost_lease=false": [other],
         "untyped=true": [other],
-        "untyped=false&min_attempts=&lost_lease=": [other, lost],
+        "": [other, lost],
     }.items():
         assert [job["id"] for job in gateway.get(f"/ui/jobs?queue={queue}&{search}")["jobs"]] == ids
 
@@ -68,6 +68,7 @@ def test_repeated_and_untyped_jobs_are_found(gateway, client, queue, lost):
         ("worker_stats?limit=1001", 400),
         ("jobs?min_attempts=1.5", 400),
         ("jobs?lost_lease=yes", 400),
+        ("jobs?untyped=false", 400),
         ("jobs?untyped=true&type=mail", 400),
     ],
 )

@@ -171,7 +171,8 @@ def test_a_lost_database_connection_ends_the_wait(
 @pytest.mark.parametrize(
     ("query", "status"),
     [
-        *((f"id={text}", 404) for text in ("x", "0", "-1", "", "9223372036854775808")),
+        *((f"id={text}", 404) for text in ("x", "0", "-1", "9223372036854775808")),
+        ("id=", 400),
         *((f"wait={text}", 400) for text in ("61", "x", "-1", "")),
         ("&".join(f"id={n}" for n in range(1, 102)), 400),
     ],

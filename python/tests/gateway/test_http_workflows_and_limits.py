@@ -103,10 +103,10 @@ def test_a_message_whose_parent_fails(
     [
         ({"after": ["999999999"]}, 404, "999999999"),
         ({"after": ["x"]}, 404, "there is no message 'x'"),
-        ({"after": [1]}, 400, "entry 1 of after is not a string"),
-        ({"after": "1"}, 400, "after is not a list"),
-        ({"onFailed": "never"}, 400, "never"),
-        ({"onFailed": 1}, 400, "onFailed is not a string"),
+        ({"after": [1]}, 400, "`str`, got `int` - at `$.options.after[0]`"),
+        ({"after": "1"}, 400, "`array`, got `str` - at `$.options.after`"),
+        ({"onFailed": "never"}, 400, "wait|cancel|run"),
+        ({"onFailed": 1}, 400, "`str`, got `int` - at `$.options.onFailed`"),
     ],
 )
 def test_invalid_dependencies_are_refused(
@@ -157,14 +157,14 @@ def test_a_limit_of_each_key(gateway: Served, client: Client, path: str, queue: 
 @pytest.mark.parametrize(
     ("limits", "error"),
     [
-        ({"maxRunning": 0}, "maxRunning is not a whole number from 1"),
-        ({"maxRunning": 1.5}, "maxRunning is not a whole number"),
-        ({"maxRunning": "4"}, "maxRunning is not a whole number"),
-        ({"maxRunning": 1001}, "max_running"),
+        ({"maxRunning": 0}, ">= 1 - at `$.maxRunning`"),
+        ({"maxRunning": 1.5}, "got `float` - at `$.maxRunning`"),
+        ({"maxRunning": "4"}, "got `str` - at `$.maxRunning`"),
+        ({"maxRunning": 1001}, "<= 1000 - at `$.maxRunning`"),
         ({"rateCount": 1}, "rate"),
         ({"rateCount": 3, "rateInterval": 1000, "rateBurst": 2}, "burst"),
-        ({"rateCount": 3, "rateInterval": 0}, "rate_interval"),
-        ({"keyRateCount": 101, "keyRateInterval": 1}, "key_rate_count"),
+        ({"rateCount": 3, "rateInterval": 0}, ">= 1 - at `$.rateInterval`"),
+        ({"keyRateCount": 101, "keyRateInterval": 1}, "<= 100 - at `$.keyRateCount`"),
         ({"keyRateInterval": 1000}, "only one of key_rate_count"),
         ({"keyRateCount": 5, "keyRateInterval": 1000, "keyRateBurst": 2}, "burst"),
         ({"perKey": 1}, "the body has 'perKey'"),

@@ -29,6 +29,7 @@ HEAD = b"POST /keyval/api/queue/enqueue HTTP/1.1\r\nHost: localhost\r\n"
 JSON = HEAD + b"Content-Type: application/json\r\n"
 STATS = b"GET /keyval/api/queue/stats HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
+NINE_BYTES = b"Content-Length: 9\r\n\r\n"
 HALVES = {
     "nothing": b"",
     "half a method": b"PO",
@@ -45,7 +46,7 @@ HALVES = {
     "half a chunk": JSON + b'Transfer-Encoding: chunked\r\n\r\n0c\r\n{"val',
     "no last chunk": JSON + b'Transfer-Encoding: chunked\r\n\r\n0b\r\n{"value":1}\r\n',
     "half a trailer": JSON + b'Transfer-Encoding: chunked\r\n\r\n0b\r\n{"value":1}\r\n0\r\nA: b',
-    "a body for who reads none": STATS.replace(b"\r\n\r\n", b"\r\nContent-Length: 9\r\n\r\n"),
+    "a body for who reads none": b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n" + NINE_BYTES,
     "half a further request": STATS + b"GET /",
 }
 ANSWERED = {"a body for who reads none", "half a further request"}

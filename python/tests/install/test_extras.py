@@ -20,7 +20,7 @@ ENTRANCES = {
     "metrics": ("import pgbaton.metrics", ["prometheus_client"]),
     "http": (
         "import pgbaton.http",
-        ["prometheus_client", "psycopg_pool", "starlette"],
+        ["prometheus_client", "starlette"],
     ),
     "spark": ("import pgbaton.spark", ["pyspark", "pyarrow"]),
     "django": ("import pgbaton.django", ["django"]),
