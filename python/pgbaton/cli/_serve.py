@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import logging
 from datetime import timedelta
-from ipaddress import ip_address
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from pgbaton._util.extras import extra
+from pgbaton._util.text import quoted
 from pgbaton.cli._errors import USAGE, fail, listening, say
 from pgbaton.cli._io import Dsn
 
@@ -67,12 +67,13 @@ def serve(
     """Serve the HTTP gateway, event streams and the dashboard."""
     with extra("http"):
         from pgbaton.http import Settings, read_tokens
+        from pgbaton.http._middleware import is_loopback
         from pgbaton.http._server import prepare
         from pgbaton.http._server import serve as run
         from pgbaton.http._settings import LOOPBACK
     if tokens is None and not is_loopback(host):
         fail(
-            f"without --tokens everyone who reaches {host} would have the rights of the database",
+            f"without --tokens the gateway serves only local callers, not those of {quoted(host)}",
             "Pass --tokens, or listen on 127.0.0.1.",
             USAGE,
         )
@@ -99,14 +100,5 @@ def serve(
 
 def milliseconds(text: str) -> timedelta:
     if not text.strip().isdecimal():
-        raise typer.BadParameter(f"{text.strip()!r} is not a number of milliseconds")
+        raise typer.BadParameter(f"{quoted(text.strip())} is not a number of milliseconds")
     return timedelta(milliseconds=int(text))
-
-
-def is_loopback(host: str) -> bool:
-    if host == "localhost":
-        return True
-    try:
-        return ip_address(host).is_loopback
-    except ValueError:
-        return False

@@ -51,9 +51,9 @@ class Down(BaseCollector):
 async def metrics(request: Request) -> Response:
     """GET /metrics"""
     state = state_of(request)
-    hubs = [hub for (name, _), hub in state.gateway.hubs.items() if name == state.caller.name]
-    job_types = state.gateway.job_types.setdefault(state.caller.name, JobTypeSeries())
-    alarms = state.gateway.alarms.setdefault(state.caller.name, _AlarmCache())
+    hubs = [hub for (caller, _), hub in state.gateway.hubs.items() if caller == state.caller]
+    job_types = state.gateway.job_types.setdefault(state.caller, JobTypeSeries())
+    alarms = state.gateway.alarms.setdefault(state.caller, _AlarmCache())
     text = await run_in_threadpool(
         exposition, state.settings.dsn, state.caller.role, Streams(hubs), job_types, alarms
     )

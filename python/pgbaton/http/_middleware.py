@@ -1,8 +1,10 @@
-"""Checks the token, origin and size of every request."""
+"""Checks the caller, origin and size of every request."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
+from ipaddress import ip_address
 from urllib.parse import urlsplit
 
 from starlette.datastructures import Headers, MutableHeaders
@@ -13,7 +15,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from pgbaton.http._requests import BodyTooLarge
 from pgbaton.http._responses import refusal
 from pgbaton.http._routes import Route
-from pgbaton.http._settings import Settings
+from pgbaton.http._settings import Caller, Settings
 
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
@@ -26,6 +28,18 @@ HEADERS = {
     "Referrer-Policy": "no-referrer",
     "Cache-Control": "no-store",
 }
+PROXY_HEADERS = {
+    b"forwarded",
+    b"via",
+    b"x-forwarded-for",
+    b"x-forwarded-host",
+    b"x-forwarded-proto",
+    b"x-real-ip",
+}
+NOT_LOCAL = (
+    "without tokens, this gateway serves only callers on its machine, and none through a proxy or"
+    " over HTTP/1.0; give it tokens, or set request.state.pgbaton_caller where it is mounted"
+)
 
 
 class Gate:
@@ -46,21 +60,48 @@ class Gate:
     def _refuse(self, scope: Scope, headers: Headers) -> Response | None:
         settings = self._settings
         is_open = any(route.matches(scope)[0] is Match.FULL for route in self._open_routes)
-        if settings.callers is None and not is_one_of(headers.get("host", ""), settings.hosts):
-            return refusal(421, "the Host header does not name this gateway")
+        caller = scope.get("state", {}).get("pgbaton_caller")  # set by an outer application
+        if not isinstance(caller, Caller | None):
+            raise TypeError("request.state.pgbaton_caller must be a pgbaton.http.Caller")
+        if caller is None and settings.callers is None:
+            if not is_local(scope):
+                return refusal(403, NOT_LOCAL)
+            if not is_one_of(headers.get("host", ""), settings.hosts):
+                return refusal(421, "the Host header does not name this gateway")
         if not is_open and is_cross_origin(headers):
             return refusal(403, "cross-origin requests are not allowed")
         if "transfer-encoding" in headers and "content-length" in headers:
             return refusal(400, "send either Content-Length or Transfer-Encoding, not both")
-        caller = settings.caller_of(bearer(headers))
+        caller = caller or settings.caller_of(bearer(headers))
         if caller is None and not is_open:
             no = refusal(401, "send Authorization: Bearer with a valid token")
             no.headers["WWW-Authenticate"] = "Bearer"
             return no
         if is_longer(headers.get("content-length", "0"), settings.max_body):
             return refusal(413, BodyTooLarge(settings.max_body).detail)
-        scope.setdefault("state", {})["caller"] = caller
+        scope["pgbaton.caller"] = caller
         return None
+
+
+def is_local(scope: Scope) -> bool:
+    """Whether the caller is on this machine. A proxy's peer is unknown, so it does not count.
+
+    By default, nginx adds no header, and shows itself only by speaking HTTP/1.0.
+    """
+    if scope.get("http_version") == "1.0" or any(h in PROXY_HEADERS for h, _ in scope["headers"]):
+        return False
+    if client := scope.get("client"):
+        return client[0] == "testclient" or is_loopback(client[0])  # Starlette's, in this process
+    server = scope.get("server")
+    return server is not None and server[1] is None  # a Unix socket
+
+
+@lru_cache(100)
+def is_loopback(host: str) -> bool:
+    try:
+        return ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
 
 
 def with_headers(send: Send) -> Send:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from pgbaton._connection.policy import Dsn, checked
 from pgbaton._util.encoding import TextReader
+from pgbaton._util.text import quoted
 
 CLEANUP_INTERVAL = timedelta(seconds=60)
 MAX_BODY = 1 << 20
@@ -26,6 +27,9 @@ class SettingsError(ValueError):
 @dataclass(frozen=True)
 class Caller:
     """An identity that may call the gateway.
+
+    An application that mounts the gateway admits a request by setting
+    `request.state.pgbaton_caller` to one.
 
     Args:
         name (str): as it appears among the workers.
@@ -43,7 +47,7 @@ class Caller:
         role = self.role
         if role is not None and (role in ("", "none") or "\0" in role or len(role.encode()) > 63):
             raise SettingsError(
-                f"[{self.name}]: {role!r} cannot be the name of a database role."
+                f"{quoted(self.name)}: {quoted(role)} cannot be the name of a database role."
                 " To revoke a token, remove its entry"
             )
 
@@ -56,9 +60,9 @@ class Settings:
         dsn (str | Callable[[], str]): the database, or a function that returns its connection
             string for each new connection.
         callers (dict[str, Caller]): by the SHA-256 of their token, in hex; None: no tokens, and
-            everyone who reaches the gateway has the rights of the DSN.
-        hosts (tuple[str, ...]): names by which the gateway is called when there are no tokens,
-            so that no other page in a browser can call it under a name of its own.
+            only local callers are served, with the rights of the DSN.
+        hosts (tuple[str, ...]): names by which local callers reach the gateway when there are
+            no tokens, so that no other page in a browser can call it under a name of its own.
         cleanup_interval (timedelta): between two runs of maintenance; 0 turns it off.
         max_body (int): bytes of a request at most.
         connections (int): to the database at most, besides the one that listens.
@@ -118,19 +122,23 @@ def read_tokens(path: Path) -> dict[str, Caller]:
             raise ValueError("a tokens file may have 16 MB")
         tables = tomllib.loads(text)
     except ValueError as error:
-        raise SettingsError(f"{path}: {error}") from error
+        raise SettingsError(f"{path}: {error}") from None
     callers: dict[str, Caller] = {}
     for name, table in tables.items():
         match table:
             case {"sha256": str(digest), "role": str(role)} if len(table) == 2:
                 digest = digest.lower()  # PowerShell prints hashes in upper case
             case _:
-                raise SettingsError(f"{path}: [{name}] needs sha256 and role, and nothing else")
+                raise SettingsError(
+                    f"{path}: {quoted(name)} needs sha256 and role, and nothing else"
+                )
         if not re.fullmatch("[0-9a-f]{64}", digest):
-            raise SettingsError(f"{path}: the sha256 of [{name}] is not 64 hexadecimal digits")
+            raise SettingsError(
+                f"{path}: the sha256 of {quoted(name)} is not 64 hexadecimal digits"
+            )
         if digest in callers:
             raise SettingsError(
-                f"{path}: [{name}] and [{callers[digest].name}] have the same token"
+                f"{path}: {quoted(name)} and {quoted(callers[digest].name)} have the same token"
             )
         callers[digest] = Caller(name, role)
     if not callers:

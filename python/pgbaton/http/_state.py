@@ -29,10 +29,10 @@ class Gateway:
     settings: Settings
     clients: Clients = field(init=False)
     listener: Listener = field(init=False)
-    hubs: dict[tuple[str, str], Hub] = field(default_factory=dict)
-    watches: dict[str, Watch] = field(default_factory=dict)
-    alarms: dict[str, _AlarmCache] = field(default_factory=dict)
-    job_types: dict[str, JobTypeSeries] = field(default_factory=dict)
+    hubs: dict[tuple[Caller, str], Hub] = field(default_factory=dict)
+    watches: dict[Caller, Watch] = field(default_factory=dict)
+    alarms: dict[Caller, _AlarmCache] = field(default_factory=dict)
+    job_types: dict[Caller, JobTypeSeries] = field(default_factory=dict)
     readiness: asyncio.Task[str | None] | None = None
     """The latest check of the database; its result is the problem, if any."""
     asked_at: float = -1e9
@@ -45,12 +45,12 @@ class Gateway:
         self._loop = asyncio.get_running_loop()
 
     def hub(self, caller: Caller, queue: str) -> Hub:
-        if (caller.name, queue) not in self.hubs:
+        if (caller, queue) not in self.hubs:
             self._forget_idle_hubs()
-            self.hubs[caller.name, queue] = Hub(
+            self.hubs[caller, queue] = Hub(
                 self.clients.of(caller), self.listener, caller.name, queue
             )
-        return self.hubs[caller.name, queue]
+        return self.hubs[caller, queue]
 
     def _forget_idle_hubs(self) -> None:
         """Drops hubs without streams. Clients choose queue names, so hubs could pile up."""
@@ -58,13 +58,13 @@ class Gateway:
 
     def watch(self, caller: Caller) -> Watch:
         """The source of this caller's live dashboard data."""
-        if caller.name not in self.watches:
-            self.watches[caller.name] = Watch(
+        if caller not in self.watches:
+            self.watches[caller] = Watch(
                 self.clients.of(caller),
                 self.settings.refresh,
                 lambda: self.clients.clock_of(caller),
             )
-        return self.watches[caller.name]
+        return self.watches[caller]
 
     async def remember(self) -> None:
         """Samples the queues forever, so that a dashboard opened later has charts to show."""
@@ -123,4 +123,4 @@ class State:
 
 
 def state_of(request: Request) -> State:
-    return State(request.app.state.gateway, request.state.caller)
+    return State(request.app.state.gateway, request.scope["pgbaton.caller"])
