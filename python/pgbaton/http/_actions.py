@@ -8,14 +8,13 @@ from datetime import datetime, timedelta
 from functools import wraps
 from typing import Annotated, Any
 
-from msgspec import Meta, Raw
+from msgspec import UNSET, Meta, Raw, UnsetType
 from psycopg.errors import InsufficientPrivilege
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
 from pgbaton._client.aio.client import AsyncClient
-from pgbaton._client.aio.prior_state import is_already, is_schedule_paused, tenant_state
 from pgbaton._client.other_actions import other_actions
 from pgbaton._serde.arguments import JobSearch
 from pgbaton._util.text import plain, quoted
@@ -24,6 +23,7 @@ from pgbaton.http._requests import (
     MAX_INTEGER,
     Closed,
     exact,
+    given,
     instant_of,
     job_id,
     parse_query,
@@ -161,6 +161,7 @@ async def act_on_all(request: Request, body: Step) -> Response:
         COUNTED if dry_run else STEP,
         body.after or None,
         dry_run,
+        max_calls=1,
         **({} if dry_run else move_arguments(action, body)),
     )
     is_empty = dry_run and step.done == 0 and step.next_after is None
@@ -173,13 +174,8 @@ async def other_action(client: AsyncClient, action: str, search: JobSearch) -> A
     """The action that would apply to matching jobs in other states, or None."""
     with suppress(NotPermitted):  # the role may operate the queue, but not monitor it
         for other, narrowed in other_actions(action, search):
-            after = None
-            for _ in range(MAX_SEARCH_CALLS):
-                page = await client.find_jobs(narrowed, 1, after)
-                if page.job_ids:
-                    return plain(other)
-                if (after := page.next_after) is None:
-                    break
+            if (await client.find_jobs(narrowed, 1, max_calls=MAX_SEARCH_CALLS)).job_ids:
+                return plain(other)
     return None
 
 
@@ -201,14 +197,12 @@ def stopping_at(before: datetime, action: str, search: JobSearch) -> JobSearch:
 async def act_on_queue(request: Request, body: Nothing) -> Response:
     """POST /ui/queues/{queue}/{action}"""
     client = state_of(request).client
-    acts: dict[str, Callable[[str], Awaitable[None]]] = {
+    acts: dict[str, Callable[[str], Awaitable[bool]]] = {
         "pause": client.pause_queue,
         "resume": client.resume_queue,
     }
     act, queue = known(acts, request), queue_of(request)
-    was_so = await is_already(client, act == client.pause_queue, queue, None)
-    await act(queue)
-    return done(was_so)
+    return done(not await act(queue))
 
 
 class OfKey(Closed):
@@ -218,44 +212,39 @@ class OfKey(Closed):
 async def act_on_key(request: Request, body: OfKey) -> Response:
     """POST /ui/queues/{queue}/keys/{action}"""
     client = state_of(request).client
-    acts: dict[str, Callable[[str, str], Awaitable[None]]] = {
+    acts: dict[str, Callable[[str, str], Awaitable[bool]]] = {
         "pause": client.pause_key,
         "resume": client.resume_key,
     }
     act, queue, key = known(acts, request), queue_of(request), body.key
-    was_so = await is_already(client, act == client.pause_key, queue, key)
-    await act(queue, key)
-    return done(was_so)
+    return done(not await act(queue, key))
 
 
 class OfTenant(Closed):
     tenant: str
-    seconds: Seconds | None = None
-    max_running: Count | None = None
-    rate_count: Count | None = None
-    rate_interval: Seconds | None = None
+    seconds: Seconds | UnsetType = UNSET
+    max_running: Count | UnsetType | None = UNSET
+    rate_count: Count | UnsetType | None = UNSET
+    rate_interval: Seconds | UnsetType | None = UNSET
 
 
 async def act_on_tenant(request: Request, body: OfTenant) -> Response:
     """POST /ui/queues/{queue}/tenants/{action}"""
     client = state_of(request).client
     queue, tenant = queue_of(request), body.tenant
-    before = await tenant_state(client, queue, tenant)
     match request.path_params["action"]:
         case "pause":
-            await client.pause_tenant(queue, tenant, timedelta(seconds=body.seconds or 0))
+            duration = timedelta(seconds=body.seconds or 0)
+            return done(not await client.pause_tenant(queue, tenant, duration))
         case "resume":
-            await client.resume_tenant(queue, tenant)
+            return done(not await client.resume_tenant(queue, tenant))
         case "limits":
-            counts = body.max_running, body.rate_count
+            counts = body.max_running or None, body.rate_count or None
             interval = timedelta(seconds=body.rate_interval) if body.rate_interval else None
-            await client.set_tenant_limits(queue, tenant, *counts, interval)
+            reset = [name for name, value in given(body).items() if value is None]
+            return done(not await client.set_tenant_limits(queue, tenant, *counts, interval, reset))
         case other:
             raise HTTPException(404, f"there is no action {quoted(other)}")
-    now = await tenant_state(client, queue, tenant)
-    if before is None or now is None:
-        return done(None)
-    return done((before.own_limits, before.paused_until) == (now.own_limits, now.paused_until))
 
 
 def done(is_unchanged: bool | None, **more: Any) -> Response:
@@ -281,7 +270,10 @@ async def act_on_schedule(request: Request, body: Nothing) -> Response:
         case "run":
             return answer({"ok": True, "id": str(await client.run_schedule(name))})
         case "pause" | "resume" as action:
-            was_paused = await is_schedule_paused(client, name)
+            was_paused = None
+            with suppress(InsufficientPrivilege):  # it may have been granted only pause_schedule
+                schedules = await client.list_schedules()
+                was_paused = any(one.name == name and one.is_paused for one in schedules)
             next_run_at = await client.pause_schedule(name, action == "pause")
             return done(was_paused == (action == "pause"), next_run_at=plain(next_run_at))
         case other:

@@ -101,7 +101,7 @@ class JobsQuery(Filter):
 async def jobs(request: Request, query: JobsQuery) -> Response:
     """GET /ui/jobs"""
     client = state_of(request).client
-    found = await client.find_jobs(search_of(query), query.limit, query.after)
+    found = await client.find_jobs(search_of(query), query.limit, query.after, max_calls=1)
     return answer({"jobs": await job_rows(client, found.job_ids), "next_after": found.next_after})
 
 
@@ -124,18 +124,11 @@ class BlockedQuery(InQueue):
 async def blocked(request: Request, query: BlockedQuery) -> Response:
     """GET /ui/blocked: matching keys from `after` on. A long search may return a short page."""
     client = state_of(request).client
-    ids: list[int] = []
-    after = query.after
-    for _ in range(MAX_SEARCH_CALLS):
-        found = await client.find_blocked_keys(
-            query.queue, query.key, BLOCKED_PAGE - len(ids), after
-        )
-        ids += found.job_ids
-        after = found.next_after
-        if after is None or len(ids) == BLOCKED_PAGE:
-            break
-    rows = await client.list_blocked_keys(ids)
-    return answer({"rows": [for_browser(row) for row in rows], "next_after": after})
+    found = await client.find_blocked_keys(
+        query.queue, query.key, BLOCKED_PAGE, query.after, max_calls=MAX_SEARCH_CALLS
+    )
+    rows = await client.list_blocked_keys(found.job_ids)
+    return answer({"rows": [for_browser(row) for row in rows], "next_after": found.next_after})
 
 
 async def blocked_jobs(request: Request, query: InQueue) -> Response:

@@ -75,14 +75,14 @@ class Nack(Ack):
 
 
 class SetLimits(Camel):
-    max_running: Running | None = None
-    key_limit: Running | None = None
-    rate_count: Starts | None = None
-    rate_interval: RateInterval | None = None
-    rate_burst: Starts | None = None
-    key_rate_count: KeyStarts | None = None
-    key_rate_interval: RateInterval | None = None
-    key_rate_burst: KeyStarts | None = None
+    max_running: Running | UnsetType | None = UNSET
+    key_limit: Running | UnsetType | None = UNSET
+    rate_count: Starts | UnsetType | None = UNSET
+    rate_interval: RateInterval | UnsetType | None = UNSET
+    rate_burst: Starts | UnsetType | None = UNSET
+    key_rate_count: KeyStarts | UnsetType | None = UNSET
+    key_rate_interval: RateInterval | UnsetType | None = UNSET
+    key_rate_burst: KeyStarts | UnsetType | None = UNSET
 
 
 class Listen(Camel):

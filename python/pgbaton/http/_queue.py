@@ -279,20 +279,30 @@ async def get_limits(request: Request) -> api.Limits:
 
 async def put_limits(request: Request, body: api.SetLimits) -> api.Limits:
     """Set all limits; omitted limits are removed"""
+    return await set_limits(request, body, ["all"])
+
+
+async def patch_limits(request: Request, body: api.SetLimits) -> api.Limits:
+    """Change the limits that are named; null removes one"""
+    nulls = [name for name, value in given(body).items() if value is None]
+    return await set_limits(request, body, nulls)
+
+
+async def set_limits(request: Request, body: api.SetLimits, reset: list[str]) -> api.Limits:
     queue, client = queue_of(request), state_of(request).client
     limits: dict[str, Any] = {
         name: timedelta(milliseconds=value) if name.endswith("interval") else value
         for name, value in given(body).items()
         if value is not None
     }
-    await client.set_queue_limits(queue, **limits)
+    await client.set_queue_limits(queue, **limits, reset=reset)
     return await limits_of(client, queue)
 
 
 async def limits_of(client: AsyncClient, queue: str) -> api.Limits:
     found = next((one for one in await client.list_queue_limits() if one.queue == queue), None)
-    names = api.Limits.__struct_fields__ if found else ()
-    return api.Limits(*(in_milliseconds(getattr(found, name)) for name in names))
+    names = api.Limits.__struct_fields__
+    return api.Limits(*(in_milliseconds(getattr(found, name, None)) for name in names))
 
 
 def in_milliseconds(value: Any) -> Any:
@@ -317,7 +327,7 @@ ROUTES = [
     Route(API + "/queue/nack", post=nack),
     Route(API + "/queue/stats", stats),
     Route(API + "/queue/outcomes", outcomes, acts=True),
-    Route(API + "/queue/limits", get_limits, put=put_limits),
+    Route(API + "/queue/limits", get_limits, put=put_limits, patch=patch_limits),
     Route(API + "/queue/dlq", dead_list, delete=dead_purge),
     Route(API + "/queue/dlq/{id}", dead_get, delete=dead_delete),
     Route(API + "/queue/dlq/{id}/requeue", post=dead_requeue),

@@ -165,7 +165,7 @@ def test_each_route_is_answered_with_a_known_token(world: World, scheme: str) ->
                 next(stream)
             continue
         status = world.guarded.ask(target.method, target.path, headers=headers).status_code
-        if target.method in ("POST", "PUT") and not target.path.endswith("/requeue"):
+        if target.method in ("POST", "PUT", "PATCH") and not target.path.endswith("/requeue"):
             assert status == 415, target  # it wants a body
         else:
             assert status == (404 if "{id}" in target.route.path else 200), target

@@ -145,6 +145,15 @@ def test_limits_are_set_shown_and_removed(gateway: Served, path: str) -> None:
     assert set_limits(gateway, path) == NONE
 
 
+def test_patch_changes_only_the_limits_that_it_names(gateway: Served, path: str) -> None:
+    rate = {"rateCount": 60, "rateInterval": 60_000, "rateBurst": 10}
+    set_limits(gateway, path, **rate)
+    found = gateway.json("PATCH", f"{path}/limits", json={"maxRunning": 2})
+    assert found == NONE | rate | {"maxRunning": 2, "running": 0}
+    found = gateway.json("PATCH", f"{path}/limits", json={"rateCount": None})
+    assert found == NONE | {"maxRunning": 2, "running": 0}
+
+
 def test_a_limit_of_each_key(gateway: Served, client: Client, path: str, queue: str) -> None:
     assert gateway.status("PUT", f"{path}/limits", json={"keyLimit": 2}) == 409
     client.create_queue(f"{queue} s", "singleton")

@@ -46,7 +46,7 @@ CONFIG = """
 "path.queue" = "keyval"
 
 [[operations]]
-include-name = "PUT /{queue}/api/queue/limits"
+include-name-regex = "^(PUT|PATCH) .*/queue/limits$"
 checks.positive_data_acceptance.expected-statuses = [200, 400, 401, 403, 404, 409]
 
 [[operations]]
