@@ -176,15 +176,15 @@ begin
     if v_configured is null then
         findings := findings || pgbaton._finding(
             'setting', null, null, 'The setting longest_wait is not a positive interval',
-            advice => 'Correct it. Until then, 15 minutes are used.'
+            advice => 'Correct it, with a unit for each number. Until then, 15 minutes are used.'
         );
     end if;
     check_name := 'waiting jobs';
     is_warn := v_configured is null or v_waits.late_names is not null;
     is_bad := false;
     detail := case when v_configured is null then format(
-        'pgbaton.longest_wait is %L, which is not a positive interval; using 15 minutes. ',
-        pgbaton._truncate_text(current_setting('pgbaton.longest_wait'), 100)
+        'pgbaton.longest_wait is %s, which is not a positive interval with units; using 15 minutes. ',
+        pgbaton._quoted(current_setting('pgbaton.longest_wait'))
     ) else '' end || case
         when v_waits.longest is null then 'No job is waiting for a worker.'
         when v_waits.late_names is null then format('The oldest claimable job has waited %s.', v_waits.longest)

@@ -100,6 +100,8 @@ def _options(arguments: Mapping[str, Any]) -> list[str]:
         option = OPTIONS.get(name, f"--{name.replace('_', '-')}")
         if value is True:
             words.append(option)
+        elif (name, value) == ("job_type", ""):
+            words.append("--untyped")
         else:
             words += [word for one in _words(name, value) for word in (option, one)]
     return words

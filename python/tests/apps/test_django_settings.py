@@ -29,7 +29,7 @@ EVERY_OPTION = {
     "retry_delay": timedelta(seconds=1.5),
     "retry_backoff": False,
     "retry_delay_max": "2h 30min",
-    "backoff_schedule": ("5", timedelta(days=2)),
+    "backoff_schedule": ("5 s", timedelta(days=2)),
     "lease": "90",
     "retention": "1 year",
     "dead_letter_retention": "1 mon",
