@@ -30,7 +30,7 @@ EVERY_OPTION = {
     "retry_backoff": False,
     "retry_delay_max": "2h 30min",
     "backoff_schedule": ("5 s", timedelta(days=2)),
-    "lease": "90",
+    "lease": "90 s",
     "retention": "1 year",
     "dead_letter_retention": "1 mon",
     "max_lanes": 7,
