@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import json
 import re
+from functools import cache
 from typing import Any
 
 _ENCODER = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"))
-_SPACE = re.compile(r"[ \t\n\r]*")
 _TOKEN = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[\[\]{},:]|[^\s\[\]{},:"]+')
 
 
@@ -24,11 +24,13 @@ def _no_json(constant: str) -> Any:
 def _exact_float(number: str) -> float:
     if repr(value := float(number)) == number:
         return value
-    raise ValueError(f"{number[:40]} is not a whole number, written without a point or exponent")
+    raise ValueError("pass a whole number, written without a point or exponent")
 
 
-# Only validates: numbers are not converted, so they may have any length.
-_SCANNER = json.JSONDecoder(parse_int=str, parse_float=str, parse_constant=_no_json)
+SCANNER = json.JSONDecoder(
+    parse_int=len, parse_float=len, parse_constant=_no_json, object_pairs_hook=len, array_hook=len
+)
+"""Finds the end of a value or its error, and builds nothing, so numbers may have any length."""
 _READER = json.JSONDecoder(parse_constant=_no_json)
 _EXACT_READER = json.JSONDecoder(parse_float=_exact_float, parse_constant=_no_json)
 
@@ -50,33 +52,31 @@ def read_exact(text: str) -> Any:
 
 def checked(text: str) -> JsonText:
     """The same text, if it is JSON; raises what `read` does, however long its numbers are."""
-    _SCANNER.decode(text)
+    _split(text, is_object=False)
     return JsonText(text)
 
 
 def members_of(text: str) -> dict[str, JsonText] | None:
     """The members of an object as they are written; None if it is JSON and no object."""
-    place = _after_space(text, 0)
-    if text[place : place + 1] != "{":
-        checked(text)
-        return None
-    checked(text)  # so the rest can assume valid JSON
-    found: dict[str, JsonText] = {}
-    place = _after_space(text, place + 1)
-    while text[place] != "}":
-        name, place = _SCANNER.raw_decode(text, place)
-        start = _after_space(text, _after_space(text, place) + 1)  # after the colon
-        _, end = _SCANNER.raw_decode(text, start)
-        found[name] = JsonText(text[start:end])
-        place = _after_space(text, end)
-        if text[place] == ",":
-            place = _after_space(text, place + 1)
-    return found
+    is_object = text.lstrip().startswith("{")
+    found = _split(text, is_object)
+    return {name: JsonText(raw, "utf-8") for name, raw in found.items()} if is_object else None
 
 
-def _after_space(text: str, place: int) -> int:
-    match = _SPACE.match(text, place)
-    return match.end() if match else place
+def _split(text: str, is_object: bool) -> Any:
+    try:
+        return _decoder(is_object).decode(text.encode())
+    except ValueError:
+        pass
+    SCANNER.decode(text)  # unlike msgspec's, its error has the line and column
+    raise ValueError("a string holds half a surrogate pair")
+
+
+@cache
+def _decoder(is_object: bool) -> Any:
+    import msgspec  # Spark's executors import this module, and may lack msgspec
+
+    return msgspec.json.Decoder(dict[str, msgspec.Raw] if is_object else msgspec.Raw)
 
 
 def write(value: Any) -> str:
@@ -93,14 +93,6 @@ def write(value: Any) -> str:
 
 def pretty(text: str) -> str:
     """The same JSON with a line for each member, as `json.dumps(indent=2)` lays it out."""
-    parts: list[str] = []
-    depth = 0
-    before = ""
-    for part in _TOKEN.findall(text):
-        opened, closes = before in ("{", "["), part in ("}", "]")
-        depth += opened - closes
-        if before == "," or opened != closes:
-            parts.append("\n" + "  " * depth)
-        parts.append(": " if part == ":" else part)
-        before = part
-    return "".join(parts)
+    import msgspec
+
+    return msgspec.json.format(text.encode(), indent=2).decode()

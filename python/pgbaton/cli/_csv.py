@@ -1,22 +1,23 @@
-"""Reads CSV from spreadsheets and hand-written files, detecting the delimiter and the header."""
+"""Reads CSV from spreadsheets and hand-written files, and never skips a row on a guess."""
 
 from __future__ import annotations
 
 import csv
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import chain, pairwise
 from typing import NamedTuple
 
 from pgbaton._util.encoding import TextReader
-from pgbaton.cli._records import MAX_RECORD, TOO_LARGE, bad_line, has_any, lines_of, names_like
-from pgbaton.cli._text import one_line
+from pgbaton._util.text import quoted
+from pgbaton.cli._records import MAX_RECORD, TOO_LARGE, bad_line, either, lines_of, names_like
 
 DELIMITERS = ",;\t|"
 SAMPLE_LINES, SAMPLE_SIZE = 200, 1 << 20
+TITLE_ROWS = 10
 SWALLOWS = (
     "a quote opens a cell that takes in the rows below it; pass --no-quotes if quotes are"
     " ordinary text, or --quotes if this is one cell"
@@ -52,29 +53,28 @@ class Layout:
     header_line: int | None = None
     columns: tuple[str, ...] = ()
     """Those that the header must have."""
+    known: tuple[str, ...] = ()
+    """If given, all that it may have."""
     quotes: bool | None = None
     """Whether quotes enclose cells. None: they do, unless that would swallow rows of a TSV file."""
     usual_delimiter: str = ","
     """Used when no delimiter is detected."""
 
 
-def csv_rows(
-    reader: TextReader, layout: Layout, note: Callable[[str], None]
-) -> Iterator[tuple[int, dict[str, str]]]:
-    """Yields each data row with its line number, as text by column name. `note` gets the header."""
+def csv_rows(reader: TextReader, layout: Layout) -> Iterator[tuple[int, dict[str, str]]]:
+    """Yields each data row with its line number, as text by column name."""
     csv.field_size_limit(MAX_RECORD)
     lines = lines_of(reader)
     first, sample, declared = _sample(lines, layout.header_line or 1)
     delimiter = layout.delimiter or declared or _delimiter(sample, first, layout)
     if found := _sample_rows(sample, first, delimiter, layout.quotes):
-        start = found[0] if layout.header_line else _header(found, layout.columns)
+        start = found[0] if layout.header_line else _header(found, layout)
         sample, first = sample[start.line - first :], start.line
     is_spaced = bool(found) and 0 < sample[0].count(delimiter) == sample[0].count(f"{delimiter} ")
     rows = _rows(chain(sample, lines), first, delimiter, is_spaced, layout.quotes)
     if (header := next(rows, None)) is None:
         return
     names = _column_names(header, layout.columns)
-    note(f"columns from line {header.line:,}: {one_line(', '.join(filter(None, names)), 200)}")
     for row in rows if layout.header_line or len(names) == 1 else _only_data(rows, header):
         if len(names) > 1 and names[0] in row.cells[0] and row.names == names:
             raise bad_line(row.line, "the header is repeated; remove this line")
@@ -187,48 +187,58 @@ def _delimiter(sample: list[str], first: int, layout: Layout) -> str:
             scores[delimiter] = sum(len(row.cells) == width for row in split)
     best = [delimiter for delimiter in scores if scores[delimiter] == max(scores.values())]
     if len(best) > 1:
-        raise bad_line(first, f"the delimiter may be {best[0]!r} or {best[1]!r}; pass --delimiter")
+        raise bad_line(first, f"the delimiter may be {either(best)}; pass --delimiter")
     return best[0] if best else layout.usual_delimiter
 
 
-def _header(rows: list[Row], columns: tuple[str, ...]) -> Row:
-    """The first row that is not a title. Skipping rows needs evidence that they are not data."""
-    widest = max(row.filled for row in rows)
-    place = next(
-        n for n, row in enumerate(rows) if row.filled == widest or not _is_title(rows, n, widest)
-    )
-    if widest == 1:
-        place = next((n for n, row in enumerate(rows[:5]) if has_any(columns, row.names)), 0)
-    header, below = rows[place], rows[place + 1 :]
-    if has_any(columns, header.names):
-        return header
-    gaps = [b.line - a.line > 1 for a, b in pairwise(rows)]
+def _header(rows: list[Row], layout: Layout) -> Row:
+    """The first row, unless it is certain that a title comes before the header."""
+    for place, row in enumerate(rows[:TITLE_ROWS]):
+        if _is_named(row, layout) and all(_is_title(one, row, rows) for one in rows[:place]):
+            return row
+    first = header = rows[0]
+    # A spreadsheet pads a title to the width of the table. An empty row ends it.
+    for above, below in pairwise(rows[:TITLE_ROWS]):
+        if not (above.filled == 1 < len(above.cells) == len(below.cells) and above.names[0]):
+            break
+        if below.filled > 1 and below.line > above.line + 1:
+            header = below
     if header.has_values:
         cause = "the header looks like data; add a line of column names, or pass --header-line"
         raise bad_line(header.line, cause)
-    if place:
-        is_clear = bool(below) and (gaps[place - 1] or any(row.has_values for row in below))
-    else:
-        is_clear = widest > 1 or not _may_have_title(rows, gaps)
-    if not is_clear:
-        raise bad_line(rows[0].line, "this may be a title or the header; pass --header-line")
+    if header is first and _may_be_title(rows):
+        raise bad_line(
+            first.line,
+            "this may be a title, or the header of a single column. Pass --header-line with the"
+            " line of the header; for a single column, pass --header-line"
+            f" {first.line} --delimiter tab",
+        )
     return header
 
 
-def _is_title(rows: list[Row], place: int, widest: int) -> bool:
-    """A single cell, or a short row in a leading block that a blank line ends."""
-    if rows[place].filled == 1 and rows[place].names[0]:
+def _is_named(row: Row, layout: Layout) -> bool:
+    """Whether the row has the column names that the options imply."""
+    if layout.known:
+        return all(name.lower() in layout.known for name in row.names if name)
+    return bool(layout.columns) and all(names_like(one, row.names) for one in layout.columns)
+
+
+def _is_title(row: Row, header: Row, rows: list[Row]) -> bool:
+    """Whether a row above the header is unlike data. Sorting a sheet can move its header down."""
+    if row._replace(cells=row.cells[:1]).has_values:
+        return False
+    return row.filled < header.filled or (row.filled == 1 and _may_be_title(rows))
+
+
+def _may_be_title(rows: list[Row]) -> bool:
+    """Whether the first row is one cell above a wider table, or is set off from its column."""
+    if rows[0].filled > 1 or not rows[0].names[0]:
+        return False
+    if any(row.filled > 1 for row in rows):
         return True
-    for above, below in pairwise(rows[place:]):
-        if below.filled == widest:
-            return below.line - above.line > 1 and not below.has_values
-    return False
-
-
-def _may_have_title(rows: list[Row], gaps: list[bool]) -> bool:
-    """For a single column, where a title is as wide as the header."""
     if len(rows) < 3 or rows[1].has_values:
         return False
+    gaps = [below.line > above.line + 1 for above, below in pairwise(rows)]
     return (any(gaps[:3]) and not all(gaps)) or all(row.has_values for row in rows[2:])
 
 
@@ -236,14 +246,13 @@ def _column_names(header: Row, columns: tuple[str, ...]) -> list[str]:
     names = header.names
     for name, count in Counter(filter(None, names)).items():
         if count > 1:
-            raise bad_line(header.line, f"{count} columns are named {one_line(name)!r}")
+            raise bad_line(header.line, f"{count} columns are named {quoted(name)}")
     for column in columns:
-        like = names_like(column, names)
-        if len(like) > 1:
-            raise bad_line(header.line, f"the column {column!r} may be {like[0]!r} or {like[1]!r}")
+        if len(like := names_like(column, names)) > 1:
+            raise bad_line(header.line, f"the column {quoted(column)} may be {either(like)}")
         if not like:
-            known = one_line(", ".join(names), 200)
-            raise bad_line(header.line, f"no column is named {column!r}; the header has {known}")
+            cause = f"no column is named {quoted(column)} in the header {quoted(', '.join(names))}"
+            raise bad_line(header.line, cause)
     return names
 
 

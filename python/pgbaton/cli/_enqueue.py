@@ -18,9 +18,10 @@ from pgbaton.cli._io import (
     instant,
     print_answer,
 )
-from pgbaton.cli._job_files import Format, format_of, job_arguments, records
+from pgbaton.cli._job_files import PARAMETERS, Format, format_of, job_arguments, records
 from pgbaton.cli._load import batches, load
 from pgbaton.cli._payload import (
+    check_spaces,
     field_text,
     open_text,
     parse,
@@ -48,7 +49,7 @@ def enqueue(
         str | None, typer.Option(help="CSV delimiter: a character or tab.", show_default="detected")
     ] = None,
     header_line: Annotated[
-        int | None, typer.Option(min=1, help="Line of the CSV header.", show_default="detected")
+        int | None, typer.Option(min=1, help="Line of the CSV header, below a title.")
     ] = None,
     quotes: Annotated[
         bool | None,
@@ -211,13 +212,13 @@ def enqueue(
         return cast(NewJob, {**_from_fields(text, fields), **options, "payload": body})
 
     usual = "\t" if path.lower().endswith(".tsv") else ","
-    columns = () if jobs else tuple(fields.values())
-    layout = Layout(_delimiter(delimiter), header_line, columns, quotes, usual)
+    columns, known = ((), PARAMETERS) if jobs else (tuple(fields.values()), ())
+    layout = Layout(_delimiter(delimiter), header_line, columns, known, quotes, usual)
     total = None if path == "-" else Path(path).stat().st_size or None
     with open_text(path, encoding, " or pass --encoding, such as cp1252") as reader:
         format = format or (format_of(path, reader.head) if lines is None else Format.JSONL)
         entries = batches(records(reader, format, layout, jobs), job_of)
-        load(dsn, queue, entries, reader, total, as_json)
+        load(dsn, queue, entries, reader.source, total, as_json)
 
 
 def _delimiter(given: str | None) -> str | None:
@@ -242,4 +243,7 @@ def _from_fields(payload: str, fields: dict[str, str]) -> dict[str, Any]:
     if not fields:
         return {}
     members = parse_object(payload, "payload") or {}
-    return {option: field_text(members, field) for option, field in fields.items()}
+    found = {option: field_text(members, field) for option, field in fields.items()}
+    for option, name in found.items():
+        check_spaces(option, name)
+    return found

@@ -21,7 +21,7 @@ from rich.text import Text
 from pgbaton._client.calls import JsonTextLoader
 from pgbaton._connection.dsn import resolve
 from pgbaton._serde.json_text import JsonText, pretty, read, write
-from pgbaton._util.text import plain, printable, printable_json, printable_lines
+from pgbaton._util.text import plain, printable, printable_json, printable_lines, quoted
 from pgbaton.cli._errors import FAILED, USAGE, fail, notes, say
 from pgbaton.cli._states import state_name
 from pgbaton.cli._table import print_table
@@ -265,7 +265,7 @@ def instant(value: str | None) -> datetime | None:
         read = datetime.fromisoformat(_SPACE_BEFORE_ZONE.sub("", text))
     except ValueError as error:
         raise typer.BadParameter(
-            f"{value!r} is not a timestamp such as 2030-01-31T08:00+01:00"
+            f"{quoted(value)} is not a timestamp such as 2030-01-31T08:00+01:00"
         ) from error
     return min(read if read.tzinfo else _local(read), LAST_INSTANT)
 

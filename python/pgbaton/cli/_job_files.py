@@ -15,12 +15,11 @@ import typer
 from pgbaton._serde.arguments import SingleJob
 from pgbaton._serde.json_text import JsonText, read_exact
 from pgbaton._util.encoding import TextReader
+from pgbaton._util.text import quoted
 from pgbaton.cli._csv import Layout, csv_rows
-from pgbaton.cli._errors import say
 from pgbaton.cli._io import instant
-from pgbaton.cli._payload import Members, Written, line_error, parse, parse_object
+from pgbaton.cli._payload import Members, Written, check_spaces, line_error, parse, parse_object
 from pgbaton.cli._records import Record, bad_line, has_any, json_array, json_lines
-from pgbaton.cli._text import one_line
 
 
 class Format(StrEnum):
@@ -29,9 +28,13 @@ class Format(StrEnum):
     CSV = "csv"
 
 
+PARAMETERS = tuple(SingleJob.__annotations__)
+_NAMES = ("singleton_key", "tenant", "dedup_id", "job_type")
 _JSON_COLUMNS = ("payload", "tags", "headers", "after", "backoff_schedule", "keys_if_undelivered")
 _DURATION_COLUMNS = ("delay", "retry_delay", "debounce", "max_wait", "expires_in")
-# PostgreSQL reads 3.600 as 3.6 seconds, and "10 000 hours" as ten days.
+_INTEGER_COLUMNS = ("priority", "max_attempts")
+_NUMBER = re.compile(r"\s*\d+(\.\d+)?\s*")
+# A spreadsheet may write 3600 as 3.600 or 3 600.
 _GROUPED = re.compile(r"(?<![\d.:])[1-9]\d{0,2}[.\s'\u2019]\d{3}(?![\d:])")
 _OPEN_OBJECT = re.compile(r"\s*\{(?:[^\r\n]*[^\s}])?[ \t]*[\r\n]")
 _OBJECTS = re.compile(r"\[\s*\{")
@@ -45,11 +48,11 @@ def format_of(path: str, head: str) -> Format:
         raise ValueError("line 1: this is a workbook or an archive; unpack it or save it as CSV")
     if suffix in (".csv", ".tsv"):
         return Format.CSV
-    if _OPEN_OBJECT.match(head):  # the object continues on the next line
+    if suffix == ".json" or _OPEN_OBJECT.match(head):  # an object that continues on the next line
         return Format.JSON
-    if suffix in (".jsonl", ".ndjson") or first == "{" or (not first and len(head) < 1000):
+    if suffix in (".jsonl", ".ndjson") or first == "{":
         return Format.JSONL
-    if suffix == ".json" or first == "[":
+    if first in ("[", ""):
         return Format.JSON
     if suffix == ".txt" and not set(head).isdisjoint(",;\t|"):
         return Format.CSV
@@ -57,6 +60,8 @@ def format_of(path: str, head: str) -> Format:
 
 
 def records(reader: TextReader, format: Format, layout: Layout, are_jobs: bool) -> Iterator[Record]:
+    if reader.head.lstrip().startswith("```"):
+        raise ValueError("the file starts with a Markdown fence; remove the lines with ```")
     if format is Format.CSV:
         return _csv_records(reader, layout, are_jobs)
     if layout.delimiter or layout.header_line or layout.quotes is not None:
@@ -64,7 +69,7 @@ def records(reader: TextReader, format: Format, layout: Layout, are_jobs: bool) 
             "--delimiter and --header-line need CSV, as --quotes does; pass --format csv"
         )
     if format is Format.JSONL:
-        return _noting_an_array(json_lines(reader))
+        return json_lines(reader)
     if are_jobs or not reader.head.lstrip().startswith("{"):
         return json_array(reader)
     return _refusing_a_wrapper(json_array(reader), layout.columns)
@@ -83,29 +88,14 @@ def _refusing_a_wrapper(objects: Iterator[Record], fields: tuple[str, ...]) -> I
         if name is not None and not has_any(fields, members):
             raise bad_line(
                 number,
-                f"this is one object with an array in its field {one_line(name)!r}. For a job per"
+                f"this is one object with an array in its field {quoted(name)}. For a job per"
                 " element, pass only that array; for a single job, pass @FILE instead of --file",
             )
     yield from chain(first, objects)
 
 
-def _noting_an_array(lines: Iterator[Record]) -> Iterator[Record]:
-    count, text = 0, ""
-    for number, text in lines:
-        count += 1
-        yield number, text
-    if count == 1 and text.startswith("["):
-        say(
-            "the only line is a JSON array, which is read as one payload;"
-            " for a job per element, use --file with --format json"
-        )
-
-
 def _csv_records(reader: TextReader, layout: Layout, are_jobs: bool) -> Iterator[Record]:
-    unnoted = list(_DURATION_COLUMNS) if are_jobs else []
-    for number, cells in csv_rows(reader, layout, say):
-        if unnoted:
-            unnoted = [name for name in unnoted if name in cells and not _note(number, name, cells)]
+    for number, cells in csv_rows(reader, layout):
         try:
             text = _job_object(cells) if are_jobs else _written(_dump(cells), cells)
         except typer.BadParameter as error:
@@ -113,35 +103,28 @@ def _csv_records(reader: TextReader, layout: Layout, are_jobs: bool) -> Iterator
         yield number, text
 
 
-def _note(number: int, name: str, cells: dict[str, str]) -> bool:
-    """Warns if a duration may have grouped digits, and returns whether it did.
-
-    It is not refused, since 3.600 is also a valid way to write 3.6 seconds.
-    """
-    if (found := _GROUPED.search(cells[name])) is None:
-        return False
-    whole = re.sub(r"\D", "", found[0])
-    read = f"is read as {float(found[0]):g}, not" if "." in found[0] else "is not read as"
-    say(
-        f"warning: line {number:,}: in the column {name}, {one_line(found[0])} {read} {whole};"
-        " write durations without thousands separators. Later lines are not listed",
-        "yellow",
-    )
-    return True
-
-
 def _job_object(cells: dict[str, str]) -> Written:
     """An empty cell leaves its parameter out."""
-    members = {
-        name: parse(cell, f"{name} cell") if name in _JSON_COLUMNS else cell
-        for name, cell in cells.items()
-        if cell
-    }
+    members = {name: _parameter(name.lower(), cell) for name, cell in cells.items() if cell}
     parts = (
         f"{_dump(name)}:{part if isinstance(part, JsonText) else _dump(part)}"
         for name, part in members.items()
     )
     return _written("{" + ",".join(parts) + "}", members)
+
+
+def _parameter(name: str, cell: str) -> str:
+    if name in _JSON_COLUMNS:
+        return parse(cell, f"{name} cell")
+    if name in _INTEGER_COLUMNS:
+        return cell.removesuffix(".0")  # as pandas writes a column that has empty cells
+    if name not in _DURATION_COLUMNS:
+        return cell
+    if _GROUPED.search(cell):
+        raise typer.BadParameter(
+            f"{name}: {quoted(cell)} may have a thousands separator; write it like 3600 or 3.6"
+        )
+    return f"{cell.strip()} seconds" if _NUMBER.fullmatch(cell) else cell
 
 
 def _written(text: str, members: Members) -> Written:
@@ -159,14 +142,18 @@ def job_arguments(text: str) -> dict[str, Any]:
     if members is None:
         raise typer.BadParameter('with --jobs each line is an object: {"payload": …}')
     job: dict[str, Any] = {}
-    for name, part in members.items():
-        if name not in SingleJob.__annotations__:
-            raise typer.BadParameter(f"enqueue_job has no parameter {name!r}")
+    for written, part in members.items():
+        if (name := written.lower()) not in SingleJob.__annotations__:
+            raise typer.BadParameter(f"enqueue_job has no parameter {quoted(written)}")
+        if name in job:
+            raise typer.BadParameter(f"{name} is given twice")
         try:
             is_json = isinstance(part, JsonText) and name != "payload"
             job[name] = read_exact(part) if is_json else part
         except ValueError as error:
             raise typer.BadParameter(f"{name}: {str(error).partition(';')[0]}") from error
+        if name in _NAMES:
+            check_spaces(name, job[name])
     if isinstance(after := job.get("after"), list):  # an id may be a string, as in SQL
         job["after"] = [int(i) if isinstance(i, str) and i.isdecimal() else i for i in after]
     for name in ("run_at", "expires_at"):

@@ -18,16 +18,14 @@ from pgbaton._client import tracing
 from pgbaton._client.payload_size import fitting
 from pgbaton._serde.arguments import NewJob, SingleJob, job_list, json_value
 from pgbaton._serde.json_text import write
-from pgbaton._util.encoding import TextReader
+from pgbaton._util.encoding import Source
 from pgbaton._util.text import printable_json, sentence
 from pgbaton.cli._batch_call import BatchCall, Outcomes
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._hints import hint_of
 from pgbaton.cli._io import TextClient, progress
-from pgbaton.cli._key_notes import FileNames
 from pgbaton.cli._payload import line_error
 from pgbaton.cli._records import Record
-from pgbaton.cli._tenant_notes import FileTenants
 from pgbaton.errors import NotPermitted, PayloadTooLarge, UnknownQueue
 
 BATCH_JOBS, BATCH_SIZE = 1000, 1 << 20
@@ -138,7 +136,7 @@ def load(
     dsn: str,
     queue: str,
     entries: Iterator[list[Entry]],
-    reader: TextReader,
+    source: Source,
     total: int | None,
     as_json: bool,
 ) -> None:
@@ -153,18 +151,16 @@ def load(
                 def record(done: Outcomes) -> None:
                     _write(output, done, counts.total(), as_json)
                     counts.update(outcome for _, _, outcome in done)
-                    bar.update(task, completed=reader.bytes_read)
+                    bar.update(task, completed=source.bytes_read)
 
                 try:
-                    notes = _enqueue_all(connection, queue, entries, reader, record)
+                    _enqueue_all(connection, queue, entries, source, record)
                 except (Refused, Rejected) as error:
                     fail(str(error), error.hint)
                 if as_json:
                     output.write("\n]\n" if counts else "[]\n")
                 output.seek(0)  # flushes, so a full disk fails before the commit
         copyfileobj(output, sys.stdout)
-    for note in notes:
-        say(f"note: {note}", "yellow")
     if not as_json:
         say(", ".join(f"{count:,} {what}" for what, count in counts.items()) or "no lines")
 
@@ -173,12 +169,10 @@ def _enqueue_all(
     connection: psycopg.Connection[Any],
     queue: str,
     entries: Iterator[list[Entry]],
-    reader: TextReader,
+    source: Source,
     record: Callable[[Outcomes], None],
-) -> list[str]:
-    """Records the previous batch and reads the next during each call. Returns notes on the jobs."""
-    keys = FileNames("key", "is not ordered with")
-    tenants = FileTenants()
+) -> None:
+    """Records the previous batch and reads the next during each call."""
     previous: Sent | None = None
     if batch := next(entries, None):
         TextClient(connection=connection).version()  # refuses an incompatible database
@@ -186,23 +180,15 @@ def _enqueue_all(
         with _enqueuing(connection, queue, batch) as call:
             if previous is not None:
                 record(previous.outcomes())
-            _add_names(batch, keys, tenants)
             lines = [None if job.get("on_duplicate") == "skip" else line for line, job, _ in batch]
             if _size(batch) > 2 * BATCH_SIZE:  # never hold two large records
                 call.finish()
                 batch.clear()
-            reader.before_each_read(call.wait_for_input)
+            source.before_read = call.wait_for_input
             following = next(entries, None)
         batch, previous = following, Sent(call, lines)
     if previous is not None:
         record(previous.outcomes())
-    return [*keys.notes(), *tenants.notes()]
-
-
-def _add_names(batch: list[Entry], keys: FileNames, tenants: FileTenants) -> None:
-    for line, job, _ in batch:
-        keys.add(line, job.get("singleton_key"))
-        tenants.add(line, job.get("tenant"))
 
 
 def _size(batch: list[Entry]) -> int:

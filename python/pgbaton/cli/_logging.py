@@ -17,15 +17,9 @@ from pgbaton._runtime.logs.setup import has_basic_format, is_implicit
 from pgbaton._runtime.settings import DefaultInt
 from pgbaton._util.log_filter import LOGGERS
 from pgbaton._util.safe_log import FORMAT, handlers_of, is_console
-from pgbaton.cli._errors import say
 
 if TYPE_CHECKING:
     from pgbaton._runtime.handlers.hooks import Lifespan
-
-DISABLED = (
-    "warning: the application's logging configuration has disabled the worker's log;"
-    ' set "disable_existing_loggers" to False, or pass --log'
-)
 
 
 class _Witness(logging.NullHandler):
@@ -49,7 +43,6 @@ class DefaultLogging:
     def __init__(self, level: str, is_explicit: bool) -> None:
         self._level = logging.getLevelNamesMapping()[level]
         self._is_explicit = is_explicit
-        self._has_warned = False
         self._consoles: list[logging.Handler] = []
         """Those of the root logger. What their filters drop is not printed in their place."""
         self._ours = logging.StreamHandler()
@@ -98,17 +91,14 @@ class DefaultLogging:
         return live
 
     def _keep_log(self) -> None:
-        """Makes an explicit --log print. Without it, a disabled log is only pointed out."""
+        """Makes an explicit --log print. By default, dictConfig disables the loggers that exist."""
+        for name in LOGGERS:
+            logging.getLogger(name).disabled = False
         root = logging.root
         if self._is_explicit:
             self._consoles = list(filter(is_console, root.handlers))
             root.setLevel(min(root.level, self._level))
             root.addHandler(self._ours)
-            for name in LOGGERS:
-                logging.getLogger(name).disabled = False
-        elif logging.getLogger("pgbaton.worker").disabled and not self._has_warned:
-            self._has_warned = True
-            say(DISABLED, "yellow")
 
     def _is_printed(self, record: logging.LogRecord) -> bool:
         """Whether a handler of the application writes the record to the console."""

@@ -11,21 +11,16 @@ from json import JSONDecodeError, JSONDecoder
 from pathlib import Path
 from typing import Any
 
-import msgspec
 import typer
 
 from pgbaton._client.payload_size import fitting
 from pgbaton._serde.json_text import JsonText, checked, members_of, read, write
 from pgbaton._util.encoding import TextReader
-from pgbaton.cli._records import CHUNK, MAX_RECORD, TOO_LARGE, names_like
-from pgbaton.cli._text import one_line
+from pgbaton._util.text import quoted
+from pgbaton.cli._records import MAX_RECORD, TOO_LARGE, either, names_like
 
 MAX_KEY_LENGTH = 1024
-# These validate without building values. If they fail, `json` finds the line and column.
-_VALUE = msgspec.json.Decoder(msgspec.Raw)
-_MEMBERS = msgspec.json.Decoder(dict[str, msgspec.Raw])
 _KEY = JSONDecoder(parse_int=JsonText, parse_float=JsonText)
-_REFUSED = (msgspec.DecodeError, ValueError, RecursionError)
 
 type Members = Mapping[str, str]
 """Those of a JSON object. Each is JsonText, or else the value of a string."""
@@ -51,32 +46,19 @@ def read_json(argument: str, name: str = "payload", encoding: str | None = None)
     """Accepts literal JSON, @file, or - for stdin."""
     if argument != "-" and not argument.startswith("@"):
         return parse(argument, name)
-    parts = []
     with open_text(argument.replace("@", "./" if argument == "@-" else "", 1), encoding) as reader:
-        while part := reader.read(CHUNK):
-            parts.append(part)
-            if len(parts) * CHUNK > MAX_RECORD:
-                raise ValueError(TOO_LARGE)
-    return fitting(parse("".join(parts), name), name)
+        if len(text := reader.read(MAX_RECORD + 1)) > MAX_RECORD:
+            raise ValueError(TOO_LARGE)
+    return fitting(parse(text, name), name)
 
 
 def parse(text: str, name: str) -> JsonText:
-    try:
-        if not isinstance(text, Written):
-            _VALUE.decode(text.encode())
-    except _REFUSED:
-        return _json(checked, text, name)
-    return JsonText(text)
+    return JsonText(text) if isinstance(text, Written) else _json(checked, text, name)
 
 
 def parse_object(text: str, name: str) -> Members | None:
     """The members of a JSON object; None for any other JSON value."""
-    if isinstance(text, Written):
-        return text.members
-    try:
-        return {key: JsonText(raw, "utf-8") for key, raw in _MEMBERS.decode(text.encode()).items()}
-    except _REFUSED:
-        return _json(members_of, text, name)
+    return text.members if isinstance(text, Written) else _json(members_of, text, name)
 
 
 def _json[T](parsed: Callable[[str], T], text: str, name: str) -> T:
@@ -102,18 +84,27 @@ def field_text(payload: str | Members, field: str) -> str:
     members = (parse_object(payload, "payload") or {}) if isinstance(payload, str) else payload
     names = names_like(field, members)
     if len(names) > 1:
-        raise typer.BadParameter(f"the field {field!r} may be {names[0]!r} or {names[1]!r}")
+        raise typer.BadParameter(f"the field {quoted(field)} may be {either(names)}")
     value = members[names[0]] if names else JsonText("null")
     if not isinstance(value, JsonText):
         return value
     if value == "null":
-        raise typer.BadParameter(f"a payload has no field {field!r}")
+        raise typer.BadParameter(f"a payload has no field {quoted(field)}")
     if value.startswith('"'):
         return str(read(value))
     try:
         return _jsonb_text(_KEY.decode(value))
     except RecursionError as error:
         raise typer.BadParameter("the key is nested too deeply") from error
+
+
+def check_spaces(what: str, name: object) -> None:
+    """Refuses a name from a file that would differ from its neighbours only by a stray space."""
+    if isinstance(name, str) and name != name.strip().strip("\u200b\ufeff"):
+        raise typer.BadParameter(
+            f"the {what} {quoted(name)} starts or ends with a space, which would make it another"
+            f" {what}; remove the space"
+        )
 
 
 def _jsonb_text(value: Any) -> str:
@@ -132,7 +123,7 @@ def _digits(number: str) -> str:
     """Formats a number without an exponent."""
     value = Decimal(number)
     if value and abs(value.adjusted()) > MAX_KEY_LENGTH:
-        raise typer.BadParameter(f"the number {one_line(number)} is too long for a key")
+        raise typer.BadParameter("the number is too long for a key")
     return format(value.copy_abs() if value == 0 else value, "f")
 
 
@@ -146,7 +137,7 @@ def line_error(number: int, error: Exception) -> typer.BadParameter:
 _PASS = {
     "pass a str, an int or a UUID": "pass text in quotes, or a whole number",
     "pass a str": "pass a string in quotes",
-    "pass an int": "pass a whole number, without quotes",
+    "pass an int": "pass a whole number, in digits only",
     "pass True or False": "pass true or false",
     "pass a dict of strings": "pass an object of strings",
 }

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
+from json import JSONDecodeError
 
+from pgbaton._serde.json_text import SCANNER
 from pgbaton._util.encoding import TextReader
+from pgbaton._util.text import quoted
 
 type Record = tuple[int, str]
-"""The line on which a record starts, and its JSON text, which is not validated yet."""
+"""The line on which a record starts, and its JSON text, which may still be invalid."""
 
 # Above the limit of a payload, which is measured without indentation and most escapes.
 MAX_RECORD = 64 << 20
@@ -18,12 +21,11 @@ UNFINISHED = (
     " for an array or indented objects, use --file with --format json"
 )
 CHUNK = 1 << 16
-SPACE = " \t\n"
-
-_STRING_BODY = r'[^"\\]*(?:\\.[^"\\]*)*'
-_IN_STRING = re.compile(_STRING_BODY, re.S)
-_TO_BRACKET = re.compile(rf'(?:[^"\[\]{{}}]+|"{_STRING_BODY}")*', re.S)
-_TO_BRACKET_OR_COMMA = re.compile(rf'(?:[^"\[\]{{}},]+|"{_STRING_BODY}")*', re.S)
+SPACE = " \t\n\ufeff"
+"""Concatenated files have a byte order mark where each began."""
+_TOKEN_SIZE = 16
+"""This close to the end of a chunk, a number, word or escape may be cut off."""
+_SPACES = re.compile(f"[{SPACE}]*")
 
 
 def bad_line(number: int, cause: str) -> ValueError:
@@ -35,6 +37,10 @@ def names_like(wanted: str, names: Collection[str]) -> list[str]:
     if wanted in names:
         return [wanted]
     return [name for name in names if name.casefold() == wanted.casefold()]
+
+
+def either(names: Sequence[str]) -> str:
+    return f"{quoted(names[0])} or {quoted(names[1])}"
 
 
 def has_any(wanted: Collection[str], names: Collection[str]) -> bool:
@@ -53,8 +59,7 @@ def lines_of(reader: TextReader) -> Iterator[str]:
 
 def json_lines(reader: TextReader) -> Iterator[Record]:
     for number, line in enumerate(lines_of(reader), 1):
-        # Concatenated files have a byte order mark where each began.
-        if (line := line.strip(SPACE + "\ufeff")) and not line.isspace():
+        if (line := line.strip(SPACE)) and not line.isspace():
             if line[-1] in "{[,":
                 raise bad_line(number, UNFINISHED)
             yield number, line
@@ -65,85 +70,76 @@ def json_array(reader: TextReader) -> Iterator[Record]:
 
     Objects that follow each other without an array, as jq prints them, are elements too.
     """
-    pieces = _pieces(reader)
-    number, text, end = next(pieces)
-    if not text and end == "{":
-        yield from _objects(number, pieces)
+    rest = _Unread(reader)
+    if not rest.skips("["):
+        while first := rest.peek():
+            if first != "{":
+                raise bad_line(rest.line, "expected an object, or else one JSON array")
+            yield rest.value()
         return
-    if text or end != "[":
-        raise bad_line(number, "a JSON array starts with [, and an object with {")
-    for count, (number, text, end) in enumerate(pieces):
-        if end not in (",", "]"):
-            raise bad_line(number, "a bracket or quote is not closed")
-        if text:
-            yield number, text
-        elif count or end == ",":
-            raise bad_line(number, f"a value is missing before {end!r}")
-        if end == "]":
-            break
-    number, text, end = next(pieces)
-    if text or end:
-        raise bad_line(number, "text after the array; for JSON Lines pass --format jsonl")
+    if not rest.skips("]"):
+        yield rest.value()
+        while rest.skips(","):
+            yield rest.value()
+        if not rest.skips("]"):
+            raise bad_line(rest.line, "expected a comma or the ] that closes the array")
+    if rest.peek():
+        raise bad_line(rest.line, "text after the array; for JSON Lines pass --format jsonl")
 
 
-def _objects(number: int, pieces: Iterator[tuple[int, str, str]]) -> Iterator[Record]:
-    """`pieces` continue after the brace that opens the first one, on line `number`."""
-    while True:
-        parts, size, end = ["{"], 0, ","
-        while end == ",":
-            _, text, end = next(pieces)
-            parts.append(text + end)
-            if (size := size + len(text) + 1) > MAX_RECORD:
-                raise bad_line(number, TOO_LARGE)
-        if end != "}":
-            raise bad_line(number, "a bracket or quote is not closed")
-        yield number, "".join(parts)
-        number, text, end = next(pieces)
-        if not text and not end:
-            return
-        if text or end != "{":
-            raise bad_line(number, "expected an object; to list other values, use a JSON array")
+class _Unread:
+    """The rest of a file, read in chunks, since `json` and msgspec only scan text in memory."""
 
+    def __init__(self, reader: TextReader) -> None:
+        self._reader, self._text, self._place, self._is_all = reader, "", 0, False
+        self.line = 1
 
-def _pieces(reader: TextReader) -> Iterator[tuple[int, str, str]]:
-    """The line, text and closing character of what lies between the outermost punctuation."""
-    parts: list[str] = []
-    number, size = 1, 0
-    for part, end in _fragments(reader):
-        if not parts:
-            stripped = part.lstrip(SPACE)
-            number += part.count("\n", 0, len(part) - len(stripped))
-            part = stripped
-        if part:
-            parts.append(part)
-        if (size := size + len(part)) > MAX_RECORD:
-            raise bad_line(number, TOO_LARGE)
-        if end is not None:
-            text, parts, size = "".join(parts), [], 0
-            yield number, text.rstrip(SPACE), end
-            number += text.count("\n")
-
-
-def _fragments(reader: TextReader) -> Iterator[tuple[str, str | None]]:
-    """Text up to outer punctuation, the end of a chunk (None) or the end of the file ("")."""
-    depth, in_string = 0, False
-    while chunk := reader.read(CHUNK):
-        if (len(chunk) - len(chunk.rstrip("\\"))) % 2:
-            chunk += reader.read(1)  # keeps an escape in one chunk
-        start = position = 0
-        while True:
-            skip = _IN_STRING if in_string else _TO_BRACKET if depth > 1 else _TO_BRACKET_OR_COMMA
-            skipped = skip.match(chunk, position)
-            assert skipped
-            position = skipped.end() + 1
-            if position > len(chunk):
+    def peek(self) -> str:
+        """The next character that is no space; empty at the end."""
+        while (found := self._text[self._place : self._place + 1]) in SPACE:
+            if found and (spaces := _SPACES.match(self._text, self._place)):
+                self._take(spaces.end())
+            elif self._is_all:
                 break
-            character = chunk[position - 1]
-            in_string ^= character == '"'
-            before = depth
-            depth += (character in "[{") - (character in "]}")
-            if character == "," or min(before, depth) < 1:
-                yield chunk[start : position - 1], character
-                start = position
-        yield chunk[start:], None
-    yield "", ""
+            else:
+                self._read()
+        return found
+
+    def skips(self, character: str) -> bool:
+        is_next = self.peek() == character
+        self._place += is_next
+        return is_next
+
+    def value(self) -> Record:
+        self.peek()
+        while True:
+            try:
+                _, end = SCANNER.raw_decode(self._text, self._place)
+                if self._is_certain(end):
+                    return self.line, self._take(end)
+            except JSONDecodeError as error:
+                is_open = error.msg.startswith("Unterminated string")
+                if self._is_certain(len(self._text) if is_open else error.pos):
+                    self._take(error.pos)
+                    raise bad_line(self.line, f"not JSON: {error.msg}") from None
+            except (ValueError, RecursionError) as error:  # NaN, or too deep
+                raise bad_line(self.line, str(error)) from None
+            self._read()
+
+    def _is_certain(self, place: int) -> bool:
+        """Whether the next chunk cannot change what the scanner found there."""
+        return self._is_all or place + _TOKEN_SIZE < len(self._text)
+
+    def _take(self, end: int) -> str:
+        taken, self._place = self._text[self._place : end], end
+        self.line += taken.count("\n")
+        return taken
+
+    def _read(self) -> None:
+        """Doubles a long record's text, so that it is scanned only a few times."""
+        self._text, self._place = self._text[self._place :], 0
+        if len(self._text) > MAX_RECORD:
+            raise bad_line(self.line, TOO_LARGE)
+        size = max(CHUNK, min(len(self._text), MAX_RECORD - len(self._text)))
+        self._text += (more := self._reader.read(size))
+        self._is_all = len(more) < size

@@ -77,13 +77,48 @@ def test_a_payload_file(run, client, tmp_path, encoding):
         table(", "),
         "sep=|\n" + table("|"),
         "\n,,\n" + table().replace("\n8", "\n\n,,\n8") + " \n",
-        "Orders\n" + table(),
         "Orders;;\n;;\n" + table(";"),
-        "Orders, March\nExported,2030-01-01,\n\n" + table(),
+        "Orders,,\nMarch,,\n\n" + table(),
     ],
 )
 def test_csv_layouts(enqueue, content):
     assert [job.payload for job in enqueue("a.csv", content)] == ROWS
+
+
+@pytest.mark.parametrize(
+    "title", ["Orders\n", "Orders\n\n", "Orders,,\n", "Orders, March\nExported,2030-01-01,\n\n"]
+)
+def test_a_title_is_skipped_only_if_an_option_shows_the_header(enqueue, title):
+    assert "--header-line" in enqueue("a.csv", title + table())
+    for options in ["--key-column", "ID"], ["--header-line", title.count("\n") + 1]:
+        assert [job.payload for job in enqueue("a.csv", title + table(), *options)] == ROWS
+
+
+@pytest.mark.parametrize("gap", ["", "\n"])
+@pytest.mark.parametrize("separator", [", ", ",", ";", "|"])
+def test_no_row_of_a_single_column_becomes_the_header(enqueue, separator, gap):
+    cells = [separator.join(pair) for pair in [("Elm Street", "Ulm"), ("Dock", "4"), ("Quay", "5")]]
+    content = f"place\n{gap}" + "\n".join(cells)
+    advice = re.search(r"--header-line 1 --delimiter \w+", enqueue("a.csv", content))
+    jobs = enqueue("a.csv", content, *advice[0].split())
+    assert [job.payload for job in jobs] == [{"place": cell} for cell in cells]
+
+
+@pytest.mark.parametrize(
+    "content", ["ab\nid\nzz", "1\nid\n2", "7,\nid,n\n8,x", "field,value\nid,7\nname,x"]
+)
+def test_rows_above_a_cell_with_the_name_of_the_key_are_not_dropped(enqueue, content):
+    assert "line 1: " in enqueue("a.csv", content, "--key-column", "id")
+
+
+def test_the_columns_of_jobs_as_spreadsheets_write_them(enqueue):
+    content = 'Reminders\nPAYLOAD;Priority;Job_Type\n"{""a"": 1.10}";1500.0;remind\n'
+    [job] = enqueue("a.csv", content, "--jobs")
+    assert (job.payload, job.priority, job.job_type) == ({"a": 1.1}, 1500, "remind")
+
+
+def test_a_parameter_in_two_spellings_is_refused(enqueue):
+    assert "line 2: priority" in enqueue("a.csv", "priority,PRIORITY\n1,2", "--jobs")
 
 
 @pytest.mark.parametrize(
@@ -120,9 +155,15 @@ def test_csv_shapes_and_options(enqueue, content, options, payloads):
         ("a.csv", "name\nDoe, Jo\nRoe, Al", "line 1: this may be a title"),
         ("a.csv", "Orders\nid\n1\n2", "line 1: this may be a title"),
         ("a.csv", b"a,b\n1,2\n3,K\xf6ln", "line 3: not UTF-8"),
-        ("a.json", "[1,\n2,\n]", "line 3: a value is missing"),
-        ("a.json", '[1,\n{"a": 2', "line 2: a bracket or quote"),
-        ("a.json", "[1,\n\n2 3]", "line 3: the payload is not JSON"),
+        ("a.json", "[1,\n2,\n]", "line 3: not JSON"),
+        ("a.json", '[1,\n{"a": 2', "line 2: not JSON"),
+        ("a.json", "[1,\n2", "line 2: expected a comma"),
+        ("a.json", "[1,\nNaN]", "line 2: NaN is not JSON"),
+        ("a.json", '{"rows": [{"id": 1}]}', "line 1: this is one object with an array"),
+        ("a.csv", "a,b\n1,\0", "line 2: it has a NUL"),
+        ("a.csv", "a\nb\nc".encode("utf-16")[:-1], "line 3: not UTF-16"),
+        ("a.csv", "```csv\na,b\n1,2\n```", "Markdown fence"),
+        ("a.json", "[1,\n\n2 3]", "line 3: expected a comma"),
         ("a.json", "[1]\n[2]", "line 2: text after the array"),
         ("a.xlsx", "PK\x03\x04", "line 1: this is a workbook"),
         ("a", "1\n2", "line 1: cannot tell the format"),
@@ -132,15 +173,14 @@ def test_bad_files_are_refused(enqueue, name, content, message):
     assert message in enqueue(name, content)
 
 
-def test_an_array_given_as_lines_is_one_job_with_a_note(run, client):
+def test_an_array_given_as_lines_is_one_job(run, client):
     result = run("enqueue", "mail", "--lines", "-", input="[1, 2]")
     assert client.get_job(int(result.stdout)).payload == [1, 2]
-    assert "JSON array" in result.stderr
 
 
-TEXTS = st.text('\\"[]{},é\n a', max_size=6)
+TEXTS = st.text('\\"[]{},é😀\n a', max_size=6)
 VALUES = st.recursive(
-    st.none() | st.integers() | TEXTS,
+    st.none() | st.integers() | st.floats(allow_nan=False, allow_infinity=False) | TEXTS,
     lambda s: st.lists(s) | st.dictionaries(TEXTS, s),
     max_leaves=6,
 )
@@ -175,7 +215,26 @@ def test_reading_stops_at_the_limit(split, monkeypatch):
     reader = TextReader(io.BytesIO(b'\n["' + b"x" * 1_000_000))
     with pytest.raises(ValueError, match=r"line 2: .*16 MB"):
         list(split(reader))
-    assert reader.bytes_read < 100_000
+    assert reader.source.bytes_read < 100_000
+
+
+def test_a_malformed_element_is_refused_before_the_rest_is_read():
+    reader = TextReader(io.BytesIO(b'[1,\n{"a":\n?},' + b"1," * 1_000_000))
+    with pytest.raises(ValueError, match="line 3: not JSON"):
+        list(_records.json_array(reader))
+    assert reader.source.bytes_read < 100_000
+
+
+def test_splitting_builds_no_values():
+    element = "[" + "[]," * 200_000 + "0]"
+    reader = TextReader(io.BytesIO(f"[{','.join([element] * 12)}]".encode()))
+    tracemalloc.start()
+    try:
+        assert sum(text == element for _, text in _records.json_array(reader)) == 12
+        _, peak = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert peak < 6_000_000
 
 
 def test_large_records_make_small_batches():
@@ -237,9 +296,9 @@ def test_one_object_is_a_job_if_it_has_the_key(enqueue):
     [
         (ORDER, [], "line 1: this is one object with an array in its field 'items'"),
         (ORDER, ["--format", "jsonl"], "line 1: this is not JSON by itself"),
-        ('{\n"a": 1\n}\n{\n"a": 2\n', [], "line 4: a bracket or quote is not closed"),
+        ('{\n"a": 1\n}\n{\n"a": 2\n', [], "line 6: not JSON"),
         ('{\n"a": 1\n}\n7', [], "line 4: expected an object"),
-        ('{\n"a": 1\n}\n{\n"a" 2\n}', [], "line 4: the payload is not JSON"),
+        ('{\n"a": 1\n}\n{\n"a" 2\n}', [], "line 5: not JSON"),
         ('{"ID": 1, "Id": 2}', ["--key-field", "id"], "may be 'ID' or 'Id'"),
         ("ID,Id\n1,2", ["--format", "csv", "--key-field", "id"], "may be 'ID' or 'Id'"),
     ],
@@ -261,33 +320,48 @@ def test_the_key_is_found_in_any_letter_case(enqueue, name, content):
     assert [job.singleton_key for job in enqueue(name, content, "--key-field", "order_id")] == ["7"]
 
 
-@pytest.mark.parametrize("keys", [["A", "A "], ["\u00a0A", "A"], ["A b", "A"]])
-def test_spaces_around_a_key_get_a_note(run, client, keys):
-    lines = "\n".join(json.dumps({"id": key}) for key in keys)
-    done = run("enqueue", "orders", "--lines", "-", "--key-field", "id", input=lines)
-    assert [client.get_job(int(job)).singleton_key for job in done.stdout.split()] == keys
-    spaced = [str(line) for line, key in enumerate(keys, 1) if key != key.strip()]
-    assert re.findall(r"line (\d+): the key has spaces .* key 'A'", done.stderr) == spaced
+@pytest.mark.parametrize("spaced", ["A ", "\u00a0A", "A\t", "A\u200b"])
+@pytest.mark.parametrize(
+    ("column", "options"),
+    [
+        ("id", ["--key-field", "id"]),
+        ("id", ["--tenant-field", "id"]),
+        *((name, ["--jobs"]) for name in ("singleton_key", "tenant", "dedup_id", "job_type")),
+    ],
+)
+def test_a_stray_space_around_a_name_is_refused(enqueue, column, options, spaced):
+    lines = "\n".join(json.dumps({column: name}) for name in ("A", "A b", spaced))
+    for name, content in ("a.jsonl", lines), ("a.csv", f"{column},priority\nA b,1\n{spaced},1"):
+        assert re.search(r"line 3: .* space", enqueue(name, content, *options))
+
+
+def test_spaces_stay_in_other_cells_and_in_the_option(enqueue):
+    [job] = enqueue("a.csv", "a,b\nx ,y", "--key", " k")
+    assert (job.singleton_key, job.payload) == (" k", {"a": "x ", "b": "y"})
 
 
 @pytest.mark.parametrize(
-    ("column", "cell", "warning"),
+    ("cell", "seconds"),
+    [("3600", 3600), (" 90.0", 90), ("0.250", 0.25), ("1.5 min", 90), ("0:00:10.500", 10.5)],
+)
+def test_a_duration_cell_without_a_unit_is_seconds(enqueue, cell, seconds):
+    [job] = enqueue("a.csv", f"job_type;delay\na;{cell}\n", "--jobs")
+    assert (job.run_at - job.created_at).total_seconds() == pytest.approx(seconds, abs=0.1)
+
+
+@pytest.mark.parametrize(
+    ("column", "cell"),
     [
-        ("expires_in", "3.600", "3.600 is read as 3.6, not 3600"),
-        ("delay", "1.440 min", "1.440 is read as 1.44, not 1440"),
-        ("retry_delay", "86.400s", "86.400 is read as 86.4, not 86400"),
-        ("delay", "10 000 hours", "10 000 is not read as 10000"),
-        *(("delay", cell, None) for cell in ("3600", "3.6", "0.250", "3.6000", "0:00:10.500")),
-        ("singleton_key", "3.600", None),
+        ("expires_in", "3.600"),
+        ("delay", "3,600"),
+        ("delay", "1.440 min"),
+        ("retry_delay", "86.400s"),
+        ("delay", "10 000 hours"),
     ],
 )
-def test_a_duration_with_grouped_digits_warns_once(run, client, column, cell, warning):
-    client.set_fifo_mode("mail", False)
-    content = f"job_type;{column}\na;60\nb;{cell}\nc;{cell}\n"
-    result = run("enqueue", "mail", "--jobs", "--file", "-", "--format", "csv", input=content)
-    assert (result.exit_code, len(result.stdout.split())) == (0, 3)
-    expected = [f"line 3: in the column {column}, {warning}"] if warning else []
-    assert re.findall("warning: (.*?);", result.stderr) == expected
+def test_a_duration_with_grouped_digits_is_refused(enqueue, column, cell):
+    content = f"job_type;{column}\na;60\nb;{cell}\n"
+    assert f"line 3: {column}" in enqueue("a.csv", content, "--jobs")
 
 
 @pytest.mark.parametrize("column", ["priority", "max_attempts"])

@@ -115,7 +115,7 @@ def check_refused(
         ('{"on_duplicate": 5}', "on_duplicate: 5 is not a string: pass a string in quotes"),
         (
             '{"priority": "x"}',
-            "priority: 'x' is not an integer: pass a whole number, without quotes",
+            "priority: 'x' is not an integer: pass a whole number, in digits only",
         ),
         ('{"delay": 5}', "delay: 5 is not a duration: pass text as '90 seconds'"),
         ('{"retry_backoff": "x"}', "retry_backoff: 'x' is not a boolean: pass true or false"),

@@ -119,31 +119,6 @@ def test_a_record_without_its_tenant_is_refused(run, client, words, text, said):
     assert client.find_jobs({"queue": "mail"}).job_ids == []
 
 
-@pytest.mark.parametrize("way", [["--jobs"], ["--tenant-field", "tenant"]], ids=["jobs", "field"])
-def test_spaces_around_a_tenant_are_noted(run, client, way):
-    client.set_tenant_mode("mail")
-    enqueue = ("enqueue", "mail", "--file", "-", "--format", "csv", *way)
-    assert "spaces" not in run(*enqueue, input="tenant,job_type\na b,x\n").stderr
-    said = run(*enqueue, input="tenant,job_type\na,x\na ,x\na\xa0,x\n").stderr
-    assert "line 3: the tenant has spaces around it" in said
-    assert "the tenant 'a' (2 jobs have such tenants)" in said
-
-
-@pytest.mark.parametrize(
-    ("other", "is_noted"),
-    [
-        *((name, True) for name in ("ZOË", "Zoe\u0308", "\uff3aoë", "Zoë.", "Zo\u200bë")),
-        *((name, False) for name in ("Zoë", "Zoe", "Zoë ")),
-    ],
-)
-def test_names_that_look_alike_are_noted_and_kept(run, client, other, is_noted):
-    client.set_tenant_mode("mail")
-    enqueue = ("enqueue", "mail", "--file", "-", "--format", "csv", "--tenant-field", "shop")
-    said = run(*enqueue, input=f"shop,n\nZoë,1\n{other},2\n").stderr
-    assert bool(re.search(r"line 3: the tenant .* looks like 'Zo\\xeb'", said)) == is_noted
-    assert {tenant.name for tenant in client.list_tenants("mail")} == {"Zoë", other}
-
-
 @pytest.mark.parametrize("name", ["it's", "-x"])
 def test_why_names_the_command_that_ends_a_pause(run, client, name):
     client.set_tenant_mode("mail")

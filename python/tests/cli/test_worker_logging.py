@@ -113,7 +113,7 @@ def output_of(run, client, tmp_path, monkeypatch):
         ("logging.basicConfig(filename='own.log', format='%(message)s')", False),
         (f"logging.basicConfig(handlers=[{FILE}])", False),
         ("configure('file')", False),
-        ("configure(disable=True)", False),
+        ("configure(disable=True)", True),
         (LIFESPAN.format("configure('file', disable=True)"), False),
         (LIFESPAN.format("logging.basicConfig(level='ERROR', force=True)"), False),
     ],
@@ -121,7 +121,12 @@ def output_of(run, client, tmp_path, monkeypatch):
 def test_the_log_is_printed_once_or_not_at_all(output_of, setup, is_printed, is_explicit):
     output = output_of(setup, *["--log", "info"] * is_explicit)
     assert output.count(STARTED) == (is_printed or is_explicit), output
-    assert output.count("disable_existing_loggers") == ("disable" in setup and not is_explicit)
+
+
+@pytest.mark.parametrize("place", ["{}", LIFESPAN])
+def test_dict_config_does_not_disable_the_log(output_of, tmp_path, place):
+    output_of(place.format("configure('file', disable=True)"))
+    assert STARTED in (tmp_path / "own.log").read_text()
 
 
 def test_a_rich_console_prints_alone(output_of):
