@@ -22,7 +22,7 @@ SWALLOWS = (
     "a quote opens a cell that takes in the rows below it; pass --no-quotes if quotes are"
     " ordinary text, or --quotes if this is one cell"
 )
-_UNIT = re.compile(r"|[$€£¥%]|°[CF]|EUR|USD|[kmc]?[gm]|[(\[][^\d\"]{1,10}[)\]]")
+_UNIT = re.compile(r"|[-$€£¥%]|°[CF]|EUR|USD|[kmc]?[gm]|[(\[][^\d\"]{1,10}[)\]]")
 _TOTAL = re.compile(r"((grand )?totals?|sum|summe|gesamt):?", re.I)
 _VALUE = re.compile(r"[-+$€£]?\d[\d\s.,:/TZ%+-]*|\S+@\S+\.\w+|https?://\S+")
 

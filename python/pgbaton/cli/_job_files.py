@@ -48,7 +48,7 @@ def format_of(path: str, head: str) -> Format:
         raise ValueError("line 1: this is a workbook or an archive; unpack it or save it as CSV")
     if suffix in (".csv", ".tsv"):
         return Format.CSV
-    if suffix == ".json" or _OPEN_OBJECT.match(head):  # an object that continues on the next line
+    if _OPEN_OBJECT.match(head) or (suffix == ".json" and "\n{" not in head):  # not one a line
         return Format.JSON
     if suffix in (".jsonl", ".ndjson") or first == "{":
         return Format.JSONL

@@ -147,6 +147,7 @@ def test_csv_shapes_and_options(enqueue, content, options, payloads):
         ("a.csv", 'a,b\n1,"2\n3,4', "line 2: unexpected end"),
         ("a.csv", "a,b\nx,2\nTotal,2", "line 3: this looks like a row of totals"),
         ("a.csv", "a,b\n,[kg]\nx,2", "line 2: this looks like a row of units"),
+        ("a.csv", "a,b\n,-\nx,2", "line 2: this looks like a row of units"),
         ("a.csv", "a,a\n1,2", "line 1: 2 columns are named"),
         ("a.csv", "a,b,\n1,2,3", "line 2: column 3 has a value"),
         ("a.csv", "1,x\n2,y", "line 1: the header looks like data"),
@@ -281,6 +282,10 @@ def test_indented_objects(enqueue, name, line_end):
     rows = [*ROWS, {"id": "9", "parts": [{"a": "}{"}]}]
     content = "\n".join(json.dumps(row, indent=2) for row in rows).replace("\n", line_end)
     assert [job.payload for job in enqueue(name, content)] == rows
+
+
+def test_json_lines_may_be_named_json(enqueue):
+    assert [job.payload for job in enqueue("a.json", "{}\n{}\n7")] == [{}, {}, 7]
 
 
 ORDER = '{\n  "id": 1,\n  "items": [\n    {"id": 2}\n  ]\n}\n'
