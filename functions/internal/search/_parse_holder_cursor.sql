@@ -14,7 +14,7 @@ begin
     elsif after !~ '^(failed|retry)/-?[0-9]{1,18}/[0-9]{1,9}/(-?[0-9]{1,18})?/[0-9]{1,18}$' then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('after is %L', after),
+            message = format('after is %s', pgbaton._quoted(after)),
             hint = 'Pass the next_after of the previous call, with the same queue and key_part.';
     end if;
     return row(

@@ -21,7 +21,7 @@ begin
     else
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('after is %L', after),
+            message = format('after is %s', pgbaton._quoted(after)),
             hint = 'Pass the next_after of the previous call, with the same filter.';
     end if;
     return v_place;
