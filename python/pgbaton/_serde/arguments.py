@@ -117,7 +117,7 @@ class JobSearch(TypedDict, total=False):
     error: str
     """Part of the last error, ignoring case."""
     cause: str
-    """A cause from `failure_causes`, or any error message that has it."""
+    """A cause from `failure_causes`."""
     text: str
     """Part of the key, type, last error or payload, ignoring case."""
     holds_key: bool
@@ -127,6 +127,8 @@ class JobSearch(TypedDict, total=False):
     """One of its attempts was taken from its worker."""
     payload: Json
     """JSON that the payload contains, in the sense of jsonb's @>."""
+    fields: Mapping[str, str]
+    """Texts by dotted path in the payload: {"order.id": "17"} matches the text and the number."""
     created_after: datetime
     created_before: datetime
     ended_after: datetime
