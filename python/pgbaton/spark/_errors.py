@@ -20,8 +20,6 @@ _MARK = re.compile(
     r"\[pgbaton (\w{5})\] (.*?)(?: \[hint: (.*?)\])?(?: \[row (\d+) of (\d+)\])? \[end\]", re.DOTALL
 )
 _MISSING = re.compile(r"No module named '(pgbaton|psycopg|psycopg_binary|pyarrow|numpy)\b")
-# Characters of a bad row that a message shows.
-SHOWN = 40
 BAD_ARGUMENT = "22023"
 # Errors caused by a row, besides data exceptions: an unknown dependency, a missing key, an
 # oversized payload.
@@ -62,12 +60,6 @@ def plain_errors() -> Iterator[None]:
         if missing := _MISSING.search(text):
             raise missing_package(missing[1]) from None
         raise
-
-
-def shortened(value: object) -> str:
-    """The start of a text, quoted and safe for a terminal."""
-    text = str(value)
-    return repr(text[:SHOWN] + ("…" if len(text) > SHOWN else ""))
 
 
 def without_context(error: psycopg.Error) -> None:

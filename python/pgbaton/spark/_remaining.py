@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from pgbaton._util.text import printable
+from pgbaton._util.text import printable, quoted
 from pgbaton.models import JobProgress, JobStatus
-from pgbaton.spark._errors import shortened
 
 UNFINISHED = ("running", "ready", "backing_off", "waiting")
 """The statuses of jobs that need only workers and a little time."""
@@ -50,10 +49,10 @@ def blocked_by(
         if job.last_error
     }
     return [
-        f"{row.jobs:,} blocked in queue {shortened(row.queue)}: "
+        f"{row.jobs:,} blocked in queue {quoted(row.queue)}: "
         + CAUSES.get(row.cause, "{cause}").format(
             job=row.job_id,
-            key=shortened(row.singleton_key),
+            key=quoted(row.singleton_key),
             cause=row.cause,
             error=errors.get(row.job_id, ""),
         )

@@ -161,7 +161,7 @@ def test_unknown_parent_error_identifies_the_row(
         )  # fmt: skip
     said = str(refusal.value).splitlines()
     assert said[0].startswith("job 999999, named by after, does not exist (row ")
-    assert said[0].endswith(" of partition 0, key '0', payload '{\"n\":217}')")
+    assert said[0].endswith(" of partition 0, key '0')")
     assert said[1].startswith("HINT:  It was never committed")
     assert waits(conn, "orders") == {}
 

@@ -61,7 +61,7 @@ def test_invalid_json_error_identifies_the_row_and_enqueues_nothing(
     with pytest.raises(psycopg.errors.InvalidTextRepresentation) as refusal:
         enqueue(df, dsn, "orders", key="k", order_by="n", payload="p", partitions=3)
     said = str(refusal.value)
-    assert re.search(r"row \d+ of partition [012], key 'k5', payload '\{\"bad\": …, x+…'", said)
+    assert re.search(r"row \d+ of partition [012], key 'k5'\)", said)
     assert payloads(conn, "orders") == []
 
 

@@ -253,7 +253,8 @@ def test_what_the_database_refuses_is_its_own_error_and_says_which_row(
     ):
         with pytest.raises(kind, match=message) as refusal:
             enqueue(steps, dsn, "mail", payload=F.lit(payload), partitions=1)
-        assert "row 1 of partition 0, payload '\"secret" in str(refusal.value)
+        assert "(row 1 of partition 0)" in str(refusal.value)
+        assert "secret" not in str(refusal.value)
         assert "\tat " not in str(refusal.value)
         assert refusal.value.__cause__ is None
     assert jobs_in(conn) == 0

@@ -301,8 +301,7 @@ def test_spark_logs_no_payload_of_a_run_that_is_refused(
         for method in METHODS:
             said = found.start(enqueue_what_is_refused, dsn, str(path), method).result()
             assert 'column "payload" holds text that is not JSON' in said
-            # Who calls sees how the bad row begins, and Spark's log does not.
-            assert """payload '"secret'""" in said
+            assert "secret" not in said
     assert "TaskSetManager" in found.log()
     assert "secret" not in found.log()
 

@@ -209,7 +209,7 @@ def test_errors_are_plain(spark, dsn, queues, method):
     df = spark.sql("select explode(array('1', '{')) as p")
     with pytest.raises(ValueError, match='no column "x"'):
         queue.enqueue(df, dsn, "mail", key=F.upper("x"))
-    with pytest.raises(psycopg.DataError, match=r"not JSON \(row 2 of partition 0, payload '{'"):
+    with pytest.raises(psycopg.DataError, match=r"not JSON \(row 2 of partition 0\)"):
         queue.enqueue(df, dsn, "mail", payload="p", partitions=1)
 
 

@@ -18,7 +18,8 @@ from pyspark.sql import DataFrame
 from pyspark.sql import functions as F
 
 from pgbaton import _tenants
-from pgbaton.spark._errors import Refusal, shortened
+from pgbaton._util.text import quoted
+from pgbaton.spark._errors import Refusal
 from pgbaton.spark._map.columns import FAULT, ID, KEY, PAYLOAD, job_values
 
 if TYPE_CHECKING:
@@ -135,10 +136,10 @@ def _column_texts(payload: bytes) -> dict[str, str]:
 def _column_with_nul(payload: bytes) -> str | None:
     for name, text in _column_texts(payload).items() if b"\\u0000" in payload else ():
         if "\\u0000" in text.replace("\\\\", ""):
-            return f"column {shortened(name)}"
+            return f"column {quoted(name)}"
     return None
 
 
 def _largest(payload: bytes) -> str:
     texts = _column_texts(payload)
-    return f"; its largest column is {shortened(max(texts, key=lambda name: len(texts[name])))}"
+    return f"; its largest column is {quoted(max(texts, key=lambda name: len(texts[name])))}"

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from pyspark.sql.types import ArrayType, DataType, MapType, StructType
 
 from pgbaton import _tenants
-from pgbaton.spark._errors import shortened
+from pgbaton._util.text import quoted
 from pgbaton.spark._map.known_jobs import Connection
 
 # A key or a tenant counts only if both have one. A full join is never planned as a nested loop.
@@ -88,7 +88,7 @@ class Changes:
             return []
         new, olds = self._read(payload), list(map(self._read, stored))
         paths = () if new in olds else _paths(olds[0], new, self.payload_type)
-        return [f"column {shortened('.'.join(path))}" if path else "the payload" for path in paths]
+        return [f"column {quoted('.'.join(path))}" if path else "the payload" for path in paths]
 
     def _read(self, payload: str) -> Any:
         return _normal(_DECODER.decode(payload), self.payload_type)

@@ -11,8 +11,9 @@ from pyspark.sql import DataFrame
 from pyspark.sql import functions as F
 
 from pgbaton._util.safe_log import SafeLog
+from pgbaton._util.text import quoted
 from pgbaton.spark._compat import Py4JError
-from pgbaton.spark._errors import Refusal, shortened
+from pgbaton.spark._errors import Refusal
 from pgbaton.spark._map.bad_rows import BadRows, explained, named, shown_id
 from pgbaton.spark._map.columns import FAULT, ID, KEY, POSITION, VALUES
 from pgbaton.spark._rows import ORDER, PREFIX, ROW, TIE, Wanted, job_rows
@@ -140,7 +141,7 @@ class InputRows:
             )
         if repeated is not None:
             raise ValueError(
-                f"rows with different values have the same id, such as {shortened(repeated)}:"
+                f"rows with different values have the same id, such as {quoted(repeated)}:"
                 " add the columns that tell them apart to id, or keep one with dropDuplicates"
             )
         self.duplicates = rows - self.ids

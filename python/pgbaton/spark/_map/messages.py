@@ -8,8 +8,7 @@ import time
 from collections.abc import Mapping, Sequence
 
 from pgbaton._util.safe_log import SafeLog
-from pgbaton._util.text import printable
-from pgbaton.spark._errors import shortened
+from pgbaton._util.text import printable, quoted
 from pgbaton.spark._map.backlog import Backlog
 from pgbaton.spark._map.input_rows import InputRows
 from pgbaton.spark._map.steps import (
@@ -75,7 +74,7 @@ class Messages:
         if rows.unordered:
             self.warn(
                 f"order_by is null in {_many(rows.unordered[0], 'row')} of keys that have several,"
-                f" such as {shortened(rows.unordered[1])}, so they may run out of order. A cast"
+                f" such as {quoted(rows.unordered[1])}, so they may run out of order. A cast"
                 " gives null for text that it cannot read. If the nulls are meant, fill them in"
             )
 

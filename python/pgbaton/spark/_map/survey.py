@@ -12,7 +12,8 @@ import psycopg
 from pyspark.sql import DataFrame
 from pyspark.sql import functions as F
 
-from pgbaton.spark._errors import refusals, refused_row, shortened
+from pgbaton._util.text import quoted
+from pgbaton.spark._errors import refusals, refused_row
 from pgbaton.spark._map.bad_rows import storable
 from pgbaton.spark._map.columns import DEDUP, ID, KEY, POSITION, job_values
 from pgbaton.spark._map.input_rows import InputRows
@@ -235,7 +236,7 @@ def _refusal(queue: str, row: dict[str, object], rows: int) -> str:
     others = f", like {rows - 1:,} more" if rows > 1 else ""
     correction = f"`pgbaton job retry {row['job']} --new-payload JSON`"
     found = (
-        f'queue "{queue}" knows the id {shortened(row["id"])} with other values{others}. It differs'
+        f'queue "{queue}" knows the id {quoted(row["id"])} with other values{others}. It differs'
         f" in {row['error']}; see `pgbaton job show {row['job']}`."
     )
     if row["step"] == BLOCKED:

@@ -9,14 +9,13 @@ import psycopg
 from pyspark.sql import DataFrame
 from pyspark.sql import functions as F
 
+from pgbaton._util.text import quoted
 from pgbaton.spark import _jdbc
 from pgbaton.spark._errors import (
-    SHOWN,
     Refusal,
     RefusedRow,
     RowRefused,
     other_pythons_noted,
-    shortened,
 )
 from pgbaton.spark._rows import JobRows
 from pgbaton.spark._workers import require_workers
@@ -67,20 +66,17 @@ def stage_by_psycopg(jobs: JobRows, write: Write, partitions: int, shuffle: bool
 
 
 def _raise_with_row(refusal: Refusal, rows: DataFrame) -> NoReturn:
-    """Adds the key and the start of the payload, fetched by the driver so that no log has them."""
+    """Adds the key and the dedup id, fetched by the driver so that no log has them."""
     shown, refused = "", None
     if place := refusal.place:
-        labels = {"singleton_key": "key", "payload": "payload"}
-        starts = [
-            F.substring(c, 1, SHOWN + 1).alias(labels[c]) for c in labels if c in rows.columns
-        ]
-        dedup = F.col("dedup_id") if "dedup_id" in rows.columns else F.lit(None)
+        labels = {"singleton_key": "key", "dedup_id": "dedup_id"}
+        names = [F.col(c).alias(labels[c]) for c in labels if c in rows.columns]
         found = rows.where((F.col("part") == place.part) & (F.col("row") == place.row))
-        for row in found.select(*starts, dedup.alias("dedup_id")).collect():
-            values = row.asDict()
-            if (dedup_id := values.pop("dedup_id")) is not None:
-                refused = RefusedRow(dedup_id, refusal)
-            shown = "".join(f", {n} {shortened(v)}" for n, v in values.items() if v is not None)
+        for row in found.select(*names).collect() if names else ():
+            values = {name: value for name, value in row.asDict().items() if value is not None}
+            if "dedup_id" in values:
+                refused = RefusedRow(values["dedup_id"], refusal)
+            shown = "".join(f", {name} {quoted(value)}" for name, value in values.items())
     try:
         refusal.throw(shown)
     except psycopg.Error as error:

@@ -11,8 +11,9 @@ from dataclasses import replace
 
 from pgbaton._util.log_filter import Block
 from pgbaton._util.safe_log import SafeLog
+from pgbaton._util.text import quoted
 from pgbaton.models import FailedAttempts
-from pgbaton.spark._errors import advice_for, shortened
+from pgbaton.spark._errors import advice_for
 from pgbaton.spark._work.driver.database import Database
 
 RECOUNT_SECONDS = 30.0
@@ -94,7 +95,7 @@ class Failures:
             details += "\nFurther errors from this place are counted, but not logged."
         log.warning(
             "pgbaton: an attempt of job %s in queue %s failed: %s%s",
-            *(row.job_id, shortened(queue), row.message, Block(details)),
+            *(row.job_id, quoted(queue), row.message, Block(details)),
             extra={"pgbaton_event": "failed", "job_id": row.job_id, "queue": queue},
         )
 

@@ -13,8 +13,9 @@ import psycopg
 
 from pgbaton._util.log_filter import Block
 from pgbaton._util.safe_log import SafeLog
+from pgbaton._util.text import quoted
 from pgbaton.models import JobProgress
-from pgbaton.spark._errors import advice_for, shortened
+from pgbaton.spark._errors import advice_for
 from pgbaton.spark._remaining import (
     UNFINISHED,
     blocked_by,
@@ -122,7 +123,7 @@ class Monitor:
             elif notice.kind == "snooze":
                 self._snooze = notice
             elif notice.kind == "timeout":
-                job = f"job {notice.job_id} in queue {shortened(notice.queue)}"
+                job = f"job {notice.job_id} in queue {quoted(notice.queue)}"
                 self.warn(f"{job}: {notice.message}. {TIMEOUT_ADVICE}", notice.message)
             elif notice.kind == "crash":
                 self._restarting_until = time.monotonic() + RESTART_SECONDS
@@ -220,7 +221,7 @@ class Monitor:
                     advice = NO_TYPE_ADVICE.format(self._plan.job_types[0])
                 log.warning(
                     "pgbaton: no job has the job_type %s and tags %s, but job %s has %s and %s: %s",
-                    " or ".join(map(shortened, self._plan.job_types or [job.job_type])),
-                    *(list(self._plan.tags), job.job_id, shortened(job.job_type), job.job_tags),
+                    " or ".join(map(quoted, self._plan.job_types or [job.job_type])),
+                    *(list(self._plan.tags), job.job_id, quoted(job.job_type), job.job_tags),
                     advice,
                 )

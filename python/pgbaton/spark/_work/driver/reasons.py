@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from datetime import timedelta
 
 from pgbaton._tenants import tenant_of
+from pgbaton._util.text import quoted
 from pgbaton.models import JobProgress, JobStatus
-from pgbaton.spark._errors import shortened
 from pgbaton.spark._remaining import UNFINISHED, excerpt
 from pgbaton.spark._work.shared.plan import Plan
 from pgbaton.spark._work.shared.protocol import CRASH
@@ -78,15 +78,15 @@ def waiting_for(
             seen.add((row.queue, kind))
             what = SENTENCES[kind].format(
                 job=job.job_id,
-                job_type=shortened(job.job_type),
-                key=shortened(row.singleton_key),
-                tenant=shortened(tenant_of(job.job_tags)),
-                worker=shortened(job.worker_id),
+                job_type=quoted(job.job_type),
+                key=quoted(row.singleton_key),
+                tenant=quoted(tenant_of(job.job_tags)),
+                worker=quoted(job.worker_id),
                 wait=f"{(job.wait or timedelta()).total_seconds():,.0f} s",
                 error=excerpt(job.last_error or "an error"),
                 start_error=excerpt((start_error or "").partition("\n")[0]),
             )
-            sentence = f"queue {shortened(row.queue)} waits for {what}"
+            sentence = f"queue {quoted(row.queue)} waits for {what}"
             is_late = (job.wait or timedelta()) > horizon and row.status != "scheduled"
             if kind == "rate limit" and is_late:
                 yield Reason(row.queue, kind, f"{sentence}. {RATE_ADVICE}", is_unexpected=True)
