@@ -36,7 +36,9 @@ ARGUMENT = rf" ?(?:{LITERAL}|[\w…%$]{{1,63}})"
 CALL = re.compile(rf"\b(?:pgbaton\.)?(\w{{1,63}})\(((?:{ARGUMENT}(?:,{ARGUMENT}){{0,4}})?)\)")
 ONE_ID = re.compile(r"\(job_ids => array\[(\d{1,19})\]\)")
 ADVICE = re.compile(
-    "|".join([CALL.pattern, rf"\b(?:pgbaton\.)?(\w{{1,63}}){ONE_ID.pattern}", *map(re.escape, OPTIONS)])
+    "|".join(
+        [CALL.pattern, rf"\b(?:pgbaton\.)?(\w{{1,63}}){ONE_ID.pattern}", *map(re.escape, OPTIONS)]
+    )
 )
 """One pattern, so that nothing is replaced inside the arguments of a call."""
 ESCAPE = re.compile(r"\\(?:u([0-9a-f]{4})|\\)")

@@ -105,7 +105,7 @@ class Screen:
         """Why the last refresh failed."""
         self._hidden = ""
         """Why the blocked keys cannot be shown."""
-        self._question: tuple[str, Callable[[], None]] | None = None
+        self._question: tuple[str, Callable[[], object]] | None = None
 
     def refresh(self) -> None:
         """Queries the database. An error is displayed, and the next refresh reconnects."""

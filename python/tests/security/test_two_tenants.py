@@ -214,6 +214,8 @@ def values_at(victim: Tenant, offset: dict[str, Any]) -> dict[str, list[Any]]:
         "reason": ["because"],
         "enabled": [True, False],
         "force": [True],
+        "max_running": [1],
+        "reset": [["all"]],
         "include_busy": [True],
         "timeout": ["0"],
         "ttl": ["0"],
