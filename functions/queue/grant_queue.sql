@@ -2,10 +2,9 @@
 -- Both the login role and the current role apply: if both are restricted, the session may do only what both may, so SET
 -- ROLE cannot widen access. A job in a queue where the role may not make the call is reported as not found.
 --
--- A role without any grant may do on every queue what its membership in the pgbaton roles allows. While any
--- queue-restricted role exists, a role without a grant must itself be a member of the role that a call needs; running
--- inside a member's function is not enough. Superusers are never restricted. Grants are stored by role name, so a
--- renamed role has none.
+-- The role stays restricted until unrestrict_role. Any other role may do on every queue what its membership in the
+-- pgbaton roles allows. While any queue-restricted role exists, it must itself be a member of the role that a call
+-- needs; running inside a member's function is not enough. Superusers are never restricted.
 -- action: enqueue, work, operate or monitor.
 -- Raises PB001, PB009 (the caller is queue-restricted), 42704 (no such role), 22004 or 22023.
 create or replace function pgbaton.grant_queue(role name, queue text, action text)
@@ -27,11 +26,12 @@ begin
     if not exists (select from pg_roles as r where r.rolname = role) then
         raise exception using
             errcode = 'undefined_object',
-            message = format('role %s does not exist', coalesce(quote_literal(role), 'null')),
+            message = format('role %s does not exist', coalesce(pgbaton._quoted(role), 'null')),
             hint = 'Create it and grant it pgbaton_producer, pgbaton_worker, pgbaton_operator or pgbaton_monitor.';
     end if;
-    insert into pgbaton.queue_grant (queue_id, role_name, action, granted_at)
-    values (v_queue.id, role, action, pgbaton._now())
+    perform pgbaton._follow_roles();
+    insert into pgbaton.queue_grant (queue_id, role_name, action, granted_at, role_id, server_id)
+    values (v_queue.id, role, action, pgbaton._now(), to_regrole(quote_ident(role)), pgbaton._server_id())
     on conflict on constraint queue_grant_pkey do nothing;
     perform pgbaton._wake_queues(null);  -- idle workers must register again under the new grants
     perform pgbaton._audit('grant_queue', queue, null, null, format('%s to %s', action, role));

@@ -1,5 +1,4 @@
--- Revokes a grant and returns whether it existed. A role that loses its last grant becomes unrestricted, so revoke its
--- membership in the pgbaton roles as well.
+-- Revokes a grant and returns whether it existed. The role stays restricted, also without any grant.
 -- action: enqueue, work, operate or monitor.
 -- Raises PB001, PB009 (the caller is queue-restricted), 22004 or 22023.
 create or replace function pgbaton.revoke_queue(role name, queue text, action text)
@@ -18,9 +17,7 @@ begin
     v_queue := pgbaton._require_queue(queue);
     perform pgbaton._require_all_queues('operate');
     perform pgbaton._check_action(action);
-    delete from pgbaton.queue_grant as g
-    where g.queue_id = v_queue.id and g.role_name = role and g.action = revoke_queue.action;
-    if found then
+    if role is not null and pgbaton._revoke_grants(v_queue.id, role, action) then
         perform pgbaton._wake_queues(null);  -- idle workers must register again under the new grants
         perform pgbaton._audit('revoke_queue', queue, null, null, format('%s from %s', action, role));
         return true;

@@ -122,7 +122,9 @@ begin
         if slice_rows is not null and v_name <> queue then
             raise exception using
                 errcode = 'invalid_parameter_value',
-                message = format('run "%s" has staged rows for another queue than "%s"', run_id, queue),
+                message = format(
+                    'run %s has staged rows for another queue than %s', pgbaton._quoted(run_id), pgbaton._quoted(queue)
+                ),
                 hint = 'A write that commits in slices has one queue.';
         end if;
         v_queue := pgbaton._lock_queue_shared(v_name);
@@ -231,8 +233,8 @@ begin
         raise exception using
             errcode = 'PB003',
             message = case
-                when expected is null then format('the staged rows of run "%s" are gone', run_id)
-                else format('run "%s" has %s staged rows instead of %s', run_id, v_rows, expected)
+                when expected is null then format('the staged rows of run %s are gone', pgbaton._quoted(run_id))
+                else format('run %s has %s staged rows instead of %s', pgbaton._quoted(run_id), v_rows, expected)
             end,
             hint = 'The server was restarted, or the run was aborted. Run it again.';
     end if;

@@ -64,7 +64,7 @@ begin
     if exists (select from pgbaton.spark_chunk as c where c.attempt = v_previous) then
         raise exception using
             errcode = 'PB003',
-            message = format('slice %s of run "%s" is not committed yet', slice - 1, run_id),
+            message = format('slice %s of run %s is not committed yet', slice - 1, pgbaton._quoted(run_id)),
             hint = 'Commit the slices in their order.';
     elsif v_staged_at is null and v_has_next then
         return next;  -- a repeat of a call that succeeded
@@ -73,7 +73,7 @@ begin
     elsif (v_run.run_id is not null and v_staged_at >= pgbaton._now() - interval '1 day') is not true then
         raise exception using
             errcode = 'PB003',
-            message = format('the staged rows of run "%s" are gone', run_id),
+            message = format('the staged rows of run %s are gone', pgbaton._quoted(run_id)),
             hint = 'The server was restarted, or the run was aborted. Run it again with the same run_id.';
     end if;
 

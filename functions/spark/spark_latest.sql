@@ -4,8 +4,7 @@
 -- is_overtaken: that job has completed, but the effect of another job of the row may be newer. The other one completed
 -- later or, if no key kept them in order, while the latest was running.
 -- dead_letters: the row's other jobs that have failed and could be retried.
--- Jobs with a result token are left out, unless you may monitor the queue.
--- Raises PB001, PB009, 22004 or 2202E.
+-- Raises PB001, PB009 (also if you may not monitor the queue), 22004 or 2202E.
 create or replace function pgbaton.spark_latest(queue text, row_ids text[])
 returns table (row_id text, latest_id text, is_overtaken boolean, dead_letters bigint[])
 language plpgsql volatile security definer
@@ -17,11 +16,10 @@ set jit = off
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
-    v_needs_token constant boolean := pgbaton._needs_result_token(v_queue.id);
     v_ids text[];  -- those of one row, the latest first
     v_jobs bigint[];
 begin
-    perform pgbaton._require_action(v_queue, 'enqueue');
+    perform pgbaton._require_action(v_queue, 'enqueue'), pgbaton._require_monitor(v_queue.id);
     perform pgbaton._check_known_ids(row_ids);
     for row_id, v_ids, v_jobs in
         select u.id, k.ids, k.jobs
@@ -41,7 +39,6 @@ begin
                 where n.queue_id = v_queue.id and starts_with(n.dedup_id || '', p.prefix)
                     and n.dedup_id between p.prefix and greatest(p.prefix || 'z', p.prefix || repeat('a', 66))
             ) as d
-            where not (v_needs_token and pgbaton._has_result_token(d.job_id))
         ) as k
         order by u.ordinal
     loop

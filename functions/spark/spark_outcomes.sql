@@ -2,8 +2,9 @@
 -- spark_ranges. A waiting or running job has no ended_at. The state is null for a job that is past retention or was
 -- deleted.
 -- duplicates: returns the earlier jobs that the run's duplicate rows stand for instead, once for each dedup_id and
--- without key, payload and tenant. One with a result token looks deleted, unless you may monitor its queue.
--- Raises 42704 (no such run), 22004 or 22023.
+-- without key, payload and tenant. One that no run of your role enqueued looks deleted, unless you may monitor its
+-- queue.
+-- Raises 42704 (no such run), PB009 (another role enqueued it, and you may not monitor its queue), 22004 or 22023.
 create or replace function pgbaton.spark_outcomes(
     run_id text, first_id bigint default 0, last_id bigint default 9223372036854775807, duplicates boolean default false
 )
@@ -22,6 +23,7 @@ begin
         return query select d.* from pgbaton._run_duplicates(run_id, v_queue_ids, first_id, last_id) as d;
         return;
     end if;
+    perform pgbaton._require_own_jobs(run_id, v_queue_ids, first_id, last_id);
     return query
     with asked as materialized (
         select g.queue_id, g.part, i.id

@@ -1,6 +1,6 @@
 -- The progress of one of the caller's runs, with a row for each queue that received its jobs. Reads the jobs of the run
 -- that still exist.
--- Raises 42704 (no such run), 22004 or 22023.
+-- Raises 42704 (no such run), PB009 (another role enqueued it, and you may not monitor its queue), 22004 or 22023.
 create or replace function pgbaton.spark_report(run_id text)
 returns setof pgbaton.run_report
 language plpgsql stable security definer
@@ -13,6 +13,7 @@ as $$
 declare
     v_queue_ids constant integer[] := pgbaton._require_run(run_id);
 begin
+    perform pgbaton._require_own_jobs(run_id, v_queue_ids, 0, 9223372036854775807);
     return query
     with enqueued as materialized (
         select g.queue_id, sum(g.jobs)::bigint as jobs from pgbaton.enqueue_range as g

@@ -211,7 +211,7 @@ as $$
     select array(
         select q.name from pgbaton.queue_grant as g
         left join pgbaton.queue as q on g.queue_id = q.id
-        where g.role_name = coalesce(queues_of_grants.role, g.role_name)
+        where g.role_name = coalesce(queues_of_grants.role, g.role_name) and g.action <> 'none'
         order by 1
     )
 $$;
@@ -376,4 +376,12 @@ as $$
     update pgbaton.schedule as s
     set cron = set_cron.cron, next_run_at = pgbaton._cron_next(set_cron.cron, s.time_zone, pgbaton._now())
     where s.name = set_cron.name
+$$;
+
+-- Makes the grants look restored from a server on which their roles had the id of this role.
+create or replace function tap.move_grants(role regrole)
+returns void
+language sql volatile
+as $$
+    update pgbaton.queue_grant set server_id = server_id + 1, role_id = role
 $$;

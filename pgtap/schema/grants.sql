@@ -32,6 +32,7 @@ grant pgbaton_operator to tap_narrow, tap_free;
 create role tap_member;
 grant tap_narrow to tap_member;
 select pgbaton.grant_queue('tap_narrow', 'mine', :'action');
+select pgbaton.grant_queue('tap_narrow', 'mine', 'monitor') where :'action' = 'enqueue';  -- for spark_lookup
 select pgbaton.grant_queue('tap_narrow', q, a)
 from unnest('{theirs,theirs_fifo}'::text[]) as q, unnest('{enqueue,work,operate,monitor}'::text[]) as a where a <> :'action';
 
@@ -109,7 +110,7 @@ select pgbaton.grant_queue(session_user::name, 'mine', :'action');
 select is_empty(
     $$select name, statement from answer where pg_temp.outcome(session_user::name, statement) like 'PB009%'$$, 'a superuser is not narrowed, whatever was granted to it'
 );
-select pgbaton.revoke_queue(session_user::name, 'mine', :'action');
+select pgbaton.unrestrict_role(session_user::name);
 -- The other actions on theirs are granted: they pass.
 create temporary table other_call (name text, action text, statement text);
 insert into other_call values
@@ -127,7 +128,7 @@ select is(pg_temp.outcome('tap_narrow', $$(select granted_queues from pgbaton.gr
 select pgbaton.grant_queue('tap_narrow', q, :'action') from unnest('{theirs,theirs_fifo}'::text[]) as q;
 select is_empty(
     $$select name, statement from answer
-      where name not in ('grant_queue', 'revoke_queue', 'pause_schedule', 'run_schedule', 'drop_schedule')
+      where name not in ('grant_queue', 'revoke_queue', 'unrestrict_role', 'pause_schedule', 'run_schedule', 'drop_schedule')
       and name not in ('repair_sequences', 'subscribe') and pg_temp.outcome('tap_narrow', statement) like 'PB009%'$$,
     'granted on these queues, none of it is PB009, but for what needs all queues'
 );
@@ -138,7 +139,8 @@ select is_empty(
     'and then it is refused again'
 );
 select is(
-    (select count(*)::integer from pgbaton.audit where action in ('grant_queue', 'revoke_queue')), 12, 'grants are audited'
+    (select count(*)::integer from pgbaton.audit where action in ('grant_queue', 'revoke_queue', 'unrestrict_role')),
+    12 + (:'action' = 'enqueue')::integer, 'grants are audited'
 );
 -- Upkeep is for all queues, whoever runs it.
 select tap.set_now('2031-01-01 00:00+00');

@@ -1,21 +1,29 @@
 -- Grants that restrict roles to some queues, and the audit log of operator actions.
 
 create table pgbaton.queue_grant (
-    queue_id integer not null references pgbaton.queue (id),
+    queue_id integer not null,
     role_name name not null,
     action text not null,
     granted_at timestamptz not null,
+    role_id oid,
+    server_id bigint,
     constraint queue_grant_pkey primary key (queue_id, role_name, action),
-    constraint queue_grant_action_check check (action in ('enqueue', 'work', 'operate', 'monitor'))
+    constraint queue_grant_action_check check (action in ('enqueue', 'work', 'operate', 'monitor', 'none'))
 );
 comment on table pgbaton.queue_grant is
 'Restricts roles to named queues. A role with a row here, or a member of such a role, may do only what its rows allow.';
-comment on column pgbaton.queue_grant.queue_id is 'The queue.';
-comment on column pgbaton.queue_grant.role_name is 'The role.';
-comment on column pgbaton.queue_grant.action is 'enqueue, work, operate or monitor.';
+comment on column pgbaton.queue_grant.queue_id is 'The queue; 0 with the action none.';
+comment on column pgbaton.queue_grant.role_name is 'The role, unless role_id names one on this server.';
+comment on column pgbaton.queue_grant.action is
+'enqueue, work, operate or monitor. none keeps a role restricted that has lost grants.';
 comment on column pgbaton.queue_grant.granted_at is 'When it was granted.';
+comment on column pgbaton.queue_grant.role_id is
+'The role, under any name; null if it is gone. Not a regrole, which cannot be restored without its role.';
+comment on column pgbaton.queue_grant.server_id is
+'The _server_id for which role_id is valid. 0 if the role is missing since a restore; null if it was dropped.';
 
 create index queue_grant_role_name_idx on pgbaton.queue_grant (role_name);
+create index queue_grant_role_id_idx on pgbaton.queue_grant (server_id, role_id);
 
 create table pgbaton.audit (
     id bigint generated always as identity constraint audit_pkey primary key,

@@ -182,6 +182,7 @@ create table pgbaton.enqueue_range (
     jobs integer not null,
     los bigint[] not null,
     his bigint[] not null,
+    producer text,
     constraint enqueue_range_pkey primary key (run_id, lo)
 );
 comment on table pgbaton.enqueue_range is
@@ -194,6 +195,8 @@ comment on column pgbaton.enqueue_range.day is 'UTC day just before the enqueue:
 comment on column pgbaton.enqueue_range.jobs is 'Number of jobs.';
 comment on column pgbaton.enqueue_range.los is 'The first id of each range of consecutive ids.';
 comment on column pgbaton.enqueue_range.his is 'The last id of each of those ranges.';
+comment on column pgbaton.enqueue_range.producer is
+'The role that enqueued them, and may read their outcomes. Null if it was not recorded; any producer may then.';
 
 create table pgbaton.enqueue_duplicate (
     run_id text not null,

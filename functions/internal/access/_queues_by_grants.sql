@@ -11,24 +11,31 @@ declare
         when 'monitor' then 'pgbaton_monitor'
         else 'pgbaton_operator'
     end);
-    v_grantees constant name[] := array(select g.role_name from pgbaton.queue_grant as g limit 17);
-    v_grantee oid;
-    v_name name;
+    -- Null for a row from another server. If there is one, it is the first: see _follow_roles.
+    v_grantees constant oid[] := array(
+        select case when g.server_id = pgbaton._server_id() then g.role_id end from pgbaton.queue_grant as g
+        order by g.server_id
+        limit 17
+    );
+    v_roles oid[];
+    v_names name[];
+    v_level oid[];
+    v_role oid;
+    v_missing name;
     v_login oid;
     v_caller oid;
     v_ids integer[];
     v_allowed integer[];
 begin
     -- While grants are few, it is cheaper to ask whether the caller belongs to any of their roles, in any way.
-    -- Superusers do, and for a role that no longer exists the answer is null.
+    -- Superusers do. A role that was dropped is shown as a number, and may have a successor.
     if cardinality(v_grantees) < 17 and pg_has_role(v_actor, v_required, 'usage') then
         <<shortcut>>
         begin
-            foreach v_name in array v_grantees loop
-                v_grantee := to_regrole(quote_ident(v_name));
+            foreach v_role in array v_grantees loop
                 exit shortcut when (
-                    pg_has_role(v_actor, v_grantee, 'member') or pg_has_role(session_user, v_grantee, 'member')
-                ) is not false;
+                    pg_has_role(v_actor, v_role, 'member') or pg_has_role(session_user, v_role, 'member')
+                ) is not false or v_role::regrole::text = v_role::text;
             end loop;
             return null;
         end;
@@ -46,22 +53,33 @@ begin
         v_login := null;
     end if;
     foreach v_caller in array array_remove(array[v_actor, v_login], null) loop
-        with recursive membership (role) as (
-            select v_caller
-            union
-            -- Lateral index lookups: a join would read all memberships and all grants.
-            select a.roleid
-            from membership as m
-            cross join lateral (select o.roleid from pg_auth_members as o where o.member = m.role offset 0) as a
-        )
-        select array_agg(case when g.action = _queues_by_grants.action then g.queue_id end) into v_ids
-        from membership as m
-        cross join lateral (
-            select o.action, o.queue_id from pgbaton.queue_grant as o
-            where o.role_name = pg_get_userbyid(m.role) and pgbaton._is_member(v_caller, m.role)
-            offset 0
-        ) as g;
-        continue when v_ids is null;  -- no grant for any action
+        -- Level by level, which costs less than a recursive query. Arrays in subselects keep the plans generic.
+        v_roles := '{}';
+        v_names := '{}';
+        v_level := array[v_caller];
+        while v_level <> '{}' loop
+            foreach v_role in array v_level loop
+                continue when not pgbaton._is_member(v_caller, v_role);
+                v_roles := v_roles || v_role;
+                v_names := v_names || pg_get_userbyid(v_role);
+            end loop;
+            v_level := array(select m.roleid from pg_auth_members as m where m.member = any ((select v_level)::oid[]));
+        end loop;
+        v_ids := array(
+            select case when g.action = _queues_by_grants.action then g.queue_id end from pgbaton.queue_grant as g
+            where g.server_id = pgbaton._server_id() and g.role_id = any ((select v_roles)::oid[])
+        );
+        if v_ids = '{}' then
+            -- Grants that _follow_roles has not matched with a role yet.
+            continue when not exists (
+                select from pgbaton.queue_grant as g where g.role_name = any ((select v_names)::name[])
+            );
+            v_ids := array(
+                select case when g.action = _queues_by_grants.action then g.queue_id end from pgbaton.queue_grant as g
+                where g.role_name = any (v_names) and pgbaton._grantee(g) = any (v_roles)
+            );
+        end if;
+        continue when v_ids = '{}';  -- no grant for any action
         v_ids := array_remove(v_ids, null);
         if v_allowed is not null then
             v_ids := array(select unnest(v_ids) intersect select unnest(v_allowed));
@@ -73,12 +91,26 @@ begin
     end loop;
     if v_allowed is not null then
         return v_allowed;
-    elsif pgbaton._is_member(v_actor, v_required) or pgbaton._is_member(v_login, v_required) then
+    end if;
+
+    -- After a restore, a restricted role that is missing may be the caller under another name.
+    if v_grantees[1] is null then
+        select g.role_name into v_missing from pgbaton.queue_grant as g
+        where g.server_id <> pgbaton._server_id() and pgbaton._grantee(g) is null;
+    end if;
+    if v_missing is null and (pgbaton._is_member(v_actor, v_required) or pgbaton._is_member(v_login, v_required)) then
         return null;
     end if;
     perform from pg_namespace as n
     where n.nspname = 'pgbaton'
         and (pgbaton._is_member(v_actor, n.nspowner) or pgbaton._is_member(v_login, n.nspowner));
+    if not found and v_missing is not null then
+        raise exception using
+            errcode = 'PB009',
+            message = format('the queue-restricted role %s does not exist on this server', pgbaton._quoted(v_missing)),
+            hint = 'Create it. If it has another name here, have the owner of pgbaton call grant_queue() for that '
+                'name, and unrestrict_role() for the old one.';
+    end if;
     return case when not found then '{}'::integer[] end;
 end;
 $$;

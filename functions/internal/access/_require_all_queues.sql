@@ -8,7 +8,7 @@ begin
         raise exception using
             errcode = 'PB009',
             message = format('role %s is restricted to specific queues', pgbaton._actor()),
-            hint = 'Only a role without queue grants may do this.';
+            hint = 'Only an unrestricted role may do this.';
     end if;
 end;
 $$;

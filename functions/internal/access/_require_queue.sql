@@ -18,7 +18,7 @@ begin
     end if;
     raise exception using
         errcode = 'PB001',
-        message = format('queue "%s" does not exist', queue),
+        message = format('queue %s does not exist', pgbaton._quoted(queue)),
         hint = 'Create it with pgbaton.create_queue() or create_fifo_queue(); list_queues() shows the existing queues.';
 end;
 $$;

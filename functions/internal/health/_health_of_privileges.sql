@@ -19,7 +19,7 @@ begin
     );
     detail := case
         when is_warn then format(
-            'Functions or tables that are open to %s without a grant, as after a restore: %s. To close them, run '
+            'Functions or tables that are open to %s, as after a restore: %s. To close them, run '
             '"pgbaton upgrade" or upgrade.sql as the owner of pgbaton.', v_stray.grantees, v_stray.objects
         )
         else 'No restore has left a function or table open.'

@@ -7,8 +7,8 @@ language plpgsql volatile
 as $$
 begin
     if jobs > 0 then
-        insert into pgbaton.enqueue_range (run_id, lo, queue_id, part, day, jobs, los, his)
-        values (run_id, los[1], queue_id, part, day, jobs, los, his);
+        insert into pgbaton.enqueue_range (run_id, lo, queue_id, part, day, jobs, los, his, producer)
+        values (run_id, los[1], queue_id, part, day, jobs, los, his, pgbaton._actor());
     end if;
 end;
 $$;

@@ -73,6 +73,9 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "unlimited": "text[]",
     },
     "set_tenant_mode": {"queue": "text", "enabled": "boolean"},
+    "subscribe": {"queue": "text", "topic_pattern": "text"},
+    "unrestrict_role": {"role": "name"},
+    "unsubscribe": {"queue": "text", "topic_pattern": "text"},
     "update_queue": {
         "queue": "text",
         "policy": "pgbaton.queue_policy",
@@ -166,7 +169,6 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "expires_in": "interval",
     },
     "result_header": {"token": "text"},
-    "subscribe": {"queue": "text", "topic_pattern": "text"},
     "two_phase_backoff": {
         "fast_retries": "integer",
         "fast_min": "interval",
@@ -174,7 +176,6 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "slow_retries": "integer",
         "slow_delay": "interval",
     },
-    "unsubscribe": {"queue": "text", "topic_pattern": "text"},
     "wait_for_results": {"job_ids": "bigint[]", "token": "text", "max_wait": "interval"},
     "acknowledge_cancellation": {
         "job_id": "bigint",

@@ -270,7 +270,7 @@ def test_the_database_role_limits_the_actions(operator: Any, shop: Shop, role: s
         [(level, text)] = act(operator, "cancel", job_id)
     finally:
         connection.close()
-        client.revoke_queue("pgbaton_test_admin", "mail", "monitor")
+        client.unrestrict_role("pgbaton_test_admin")
         shop.execute("drop owned by pgbaton_test_admin; drop role pgbaton_test_admin")
     is_monitor = role == "pgbaton_monitor"
     assert ("needs pgbaton_operator" in page, 'name="job"' in page) == (is_monitor, not is_monitor)

@@ -22,7 +22,7 @@ ONLY_SQL = {
     "grant_queue",
     "list_subscriptions",
     "repair_sequences",
-    "revoke_queue",
+    "unrestrict_role",
 }
 HINT = re.compile(r"hint = (.*?);\n", re.DOTALL)
 TEXT = re.compile(r"'((?:[^']|'')*)'")

@@ -70,8 +70,7 @@ def granted(client: Client, roles: dict[str, str], queue: str) -> Iterator[str]:
     for action in ("enqueue", "work", "operate", "monitor"):
         client.grant_queue(roles["narrow"], queue, action)
     yield queue
-    for action in ("enqueue", "work", "operate", "monitor"):
-        client.revoke_queue(roles["narrow"], queue, action)
+    client.unrestrict_role(roles["narrow"])
 
 
 def test_grants_narrow_a_caller_to_its_queues(

@@ -129,8 +129,7 @@ def test_a_restricted_role_keeps_to_its_queues(guarded, client, roles, queue, or
     assert [row["queue"] for row in narrow.get("/ui/job_types")["rows"]] == [queue]
     assert narrow.get("/ui/worker_stats")["rows"] == []
     assert narrow.status("POST", correct, json={"payload": 1}) in (403, 404)
-    for action in ("monitor", "operate"):
-        client.revoke_queue(roles["narrow"], queue, action)
+    client.unrestrict_role(roles["narrow"])
 
 
 @pytest.mark.slow

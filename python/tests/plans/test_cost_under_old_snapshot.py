@@ -501,8 +501,6 @@ NOT_COUNTED = {
     "two_phase_backoff": "computes",
     "result_header": "computes",
     "wait_for_results": "reads what job_outcomes reads",
-    "subscribe": "a setting",
-    "unsubscribe": "a setting",
     "unregister_worker": "once in the life of a worker",
     "wait_for_subscriptions": "wait_for_jobs with another filter",
     "declare_schedule": "once a minute, and at the times of its schedule",

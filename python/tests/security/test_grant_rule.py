@@ -52,7 +52,10 @@ SET_UP = """
                     or m.role = (select nspowner from pg_namespace where nspname = 'pgbaton')
                 ) as may_act
             from membership as m
-            left join pgbaton.queue_grant as g on g.role_name = pg_get_userbyid(m.role)
+            left join pgbaton.queue_grant as g on m.role = coalesce(
+                (select oid from pg_roles where oid = g.role_id),
+                (select oid from pg_roles where rolname = g.role_name)
+            )
             where pg_has_role(m.caller, m.role, v_membership)
                 or pg_has_role(m.caller, m.role, 'usage')
             group by m.caller

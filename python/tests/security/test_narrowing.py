@@ -132,8 +132,7 @@ def test_a_definer_function_lends_its_caller_no_access(
             assert refusal == wanted, (caller, name)
     assert db.refusal("select app.narrowed()") is None  # a superuser
     # Nobody is narrowed any more: who may execute the function may use it, as before.
-    for granted in CALLS:
-        assert db.one("select pgbaton.revoke_queue(%s, 'mail', %s)", narrowed, granted)
+    assert db.one("select pgbaton.unrestrict_role(%s)", narrowed)
     assert log_in(callers["nobody"][0]).refusal("select app.free()") is None
 
 

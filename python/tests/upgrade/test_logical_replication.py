@@ -71,8 +71,9 @@ def test_a_subscriber_follows_keeps_grants_and_takes_over(server):
         assert copy.execute("select from pgbaton.job_error").rowcount == 5 + 3
 
         ordered = [job[0] for job in jobs if job[1] == "orders"]
+        source.execute(f"alter role {name} rename to renamed_{name}")
         with copy.transaction():
-            copy.execute(f"set local session authorization {name}")
+            copy.execute(f"set local session authorization renamed_{name}")
             assert [job[0] for job in copy.execute(JOBS)] == ordered
 
         with pytest.raises(psycopg.errors.ObjectNotInPrerequisiteState, match=r"NAME disable"):

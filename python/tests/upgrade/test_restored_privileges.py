@@ -41,6 +41,8 @@ GENEROUS = "".join(
 DEFAULTS = {
     "a login": GENEROUS.format(SHOP),
     "a pgbaton role": GENEROUS.format("pgbaton_producer"),
+    "a login in the schema": "create schema pgbaton;"
+    f"alter default privileges in schema pgbaton grant all on functions to {SHOP}",
     "everybody": GENEROUS.format("public"),
     "a login alone": GENEROUS.format(SHOP)
     + "alter default privileges revoke execute on functions from public",
@@ -129,7 +131,8 @@ def restore(
             execute(dsn, f"grant create on database copy to {OWNER}")
             dsn = make_conninfo(dsn, user=OWNER)
         execute(dsn, defaults)
-        subprocess.run([bindir / "pg_restore", "-1", *kind.split(), "-d", dsn, file], check=True)
+        options = kind.split() + ["--schema=pgbaton"] * ("create schema" in defaults)
+        subprocess.run([bindir / "pg_restore", "-1", *options, "-d", dsn, file], check=True)
         return dsn
 
     return run
@@ -163,7 +166,7 @@ def test_each_way_closes_a_copy(
     else:
         result = CliRunner().invoke(app, [*way.split(), "--dsn", dsn])
         assert result.exit_code == 0
-        assert "revoked the privileges that a restore had given to PUBLIC" in result.stderr
+        assert "revoked from PUBLIC" in result.stderr
     assert abilities(dsn) == fresh
 
 
@@ -187,7 +190,7 @@ def test_default_privileges_of_the_target(
     restore: Restore, fresh: Abilities, version: str, kind: str, grantee: str
 ) -> None:
     dsn = restore(version, kind, DEFAULTS[grantee])
-    assert version != CURRENT or status(dsn) == "bad"
+    assert version != CURRENT or status(dsn) == ("warn" if "schema" in grantee else "bad")
     install.upgrade(dsn)
     assert abilities(dsn) == fresh
     assert status(dsn) == "ok"
@@ -231,7 +234,6 @@ def test_no_role_is_admitted_while_functions_are_open(restore: Restore) -> None:
 
 SOME = f"""
     grant usage on schema pgbaton to public;
-    grant execute on function pgbaton.enqueue_job to public;
     grant execute on function pgbaton.get_job, pgbaton._now to {REPORTS};
     grant select on all tables in schema pgbaton to {REPORTS};
     revoke execute on function pgbaton.drop_queue from pgbaton_operator;
@@ -248,17 +250,28 @@ def test_restored_grants_of_an_administrator_stay(restore: Restore, fresh: Abili
     assert abilities(dsn) == before
 
 
-@pytest.mark.parametrize("grantee", ["public", SHOP])
-def test_a_deliberate_grant_of_everything_stays(restore: Restore, grantee: str) -> None:
-    """Also if the same role has default privileges, and lost what they gave it before."""
-    dsn = restore(CURRENT, BARE, GENEROUS.format(grantee))
+def test_deliberate_grants_to_a_role_with_default_privileges_stay(restore: Restore) -> None:
+    dsn = restore(CURRENT, BARE, GENEROUS.format(SHOP))
     install.upgrade(dsn)
-    for kind in ("functions", "tables", "sequences"):
-        execute(dsn, f"grant all on all {kind} in schema pgbaton to {grantee}")
+    execute(dsn, f"grant execute on function pgbaton.get_job to {SHOP}")
+    execute(dsn, f"grant select on pgbaton.jobs to {SHOP}")
     before = abilities(dsn)
     assert status(dsn) == "ok"
     install.upgrade(dsn)
     assert abilities(dsn) == before
+
+
+@pytest.mark.parametrize("grantee", ["PUBLIC", "pgbaton_producer"])
+def test_an_upgrade_names_a_deliberate_grant_that_it_revokes(
+    restore: Restore, fresh: Abilities, caplog: pytest.LogCaptureFixture, grantee: str
+) -> None:
+    dsn = restore(CURRENT, "")
+    execute(dsn, f"grant execute on function pgbaton.drop_queue to {grantee}")
+    install.upgrade(dsn)
+    assert abilities(dsn) == fresh
+    [warning] = caplog.messages
+    assert grantee in warning
+    assert "drop_queue" in warning
 
 
 def test_a_grant_made_after_the_restore_stays(restore: Restore, fresh: Abilities) -> None:

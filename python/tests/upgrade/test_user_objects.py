@@ -21,7 +21,6 @@ OBJECTS = """
     grant usage on schema pgbaton, own to pg_monitor;
     grant select on own.depth, pgbaton.jobs, pgbaton.enqueue_ledger to pg_monitor;
     grant execute on function pgbaton.live_stats, pgbaton.wake_ups to pg_monitor with grant option;
-    grant execute on function pgbaton.get_job to pgbaton_producer;
     revoke execute on function pgbaton.drop_queue from pgbaton_operator;
     alter default privileges grant select on tables to pg_signal_backend;
     alter default privileges grant execute on functions to pg_signal_backend;
@@ -41,6 +40,7 @@ OWNERS = """
 """
 TRIGGER_FUNCTIONS = {"enqueue_inbox_rows", "note_enqueue_counts"}
 REMOVED = {"spark_gc"}
+MOVED = {"subscribe", "unsubscribe"}  # from producers to operators
 
 
 @pytest.fixture(scope="module")
@@ -71,7 +71,7 @@ def test_user_objects_are_kept(route, by_superuser, owner):
         route.upgrade(as_superuser if by_superuser else dsn)
         after = set(conn.execute(PRIVILEGES))
 
-        assert {name for name, *_ in before - after} <= TRIGGER_FUNCTIONS | REMOVED
+        assert {name for name, *_ in before - after} <= TRIGGER_FUNCTIONS | REMOVED | MOVED
         assert [new for new in after - before if not new[1].startswith("pgbaton_")] == []
         assert "drop_queue" not in {name for name, *_ in after}
         assert conn.execute(OWNERS).fetchall() == [('"The Owner"',)]

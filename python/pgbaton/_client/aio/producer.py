@@ -515,25 +515,6 @@ class ProducerCalls(Caller):
         )
         return answer
 
-    async def subscribe(self, queue: str, topic_pattern: str) -> None:
-        """Subscribes a queue to the topics that match a pattern.
-
-        Does nothing if the subscription exists. The queue gets one job for a message, however
-        many of its patterns match.
-
-        A queue-restricted role may only repeat a subscription, since a new one affects every
-        publisher of its topics.
-
-        Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed or
-        psycopg.errors.InvalidParameterValue.
-
-        Args:
-            queue (str): the queue's name.
-            topic_pattern (str): dot-separated words, where * matches one word and # any number
-                of words; up to 255 bytes.
-        """
-        await self._run("subscribe", {"queue": text(queue), "topic_pattern": text(topic_pattern)})
-
     async def two_phase_backoff(
         self,
         fast_retries: int | None = None,
@@ -568,22 +549,4 @@ class ProducerCalls(Caller):
             fast_max=interval(fast_max),
             slow_retries=integer(slow_retries),
             slow_delay=interval(slow_delay),
-        )
-
-    async def unsubscribe(self, queue: str, topic_pattern: str) -> bool:
-        """Removes a subscription and returns whether it existed.
-
-        Jobs that it delivered remain.
-
-        Raises UnknownQueue or psycopg.errors.NullValueNotAllowed.
-
-        Args:
-            queue (str): the queue's name.
-            topic_pattern (str): as it was given to subscribe.
-
-        Returns:
-            bool: whether it existed.
-        """
-        return await self._value(
-            bool, "unsubscribe", {"queue": text(queue), "topic_pattern": text(topic_pattern)}
         )

@@ -195,9 +195,9 @@ class QueueCalls(Caller):
         of them follows its on_failed. Waits for open producer transactions, and reads all live
         jobs.
 
-        Raises UnknownQueue, QueueNotEmpty (live jobs, without force), NotPermitted (a role is
-        restricted to only this queue), psycopg.errors.NullValueNotAllowed, or
-        psycopg.errors.SerializationFailure under REPEATABLE READ or SERIALIZABLE.
+        Raises UnknownQueue, QueueNotEmpty (live jobs, without force), NotPermitted,
+        psycopg.errors.NullValueNotAllowed, or psycopg.errors.SerializationFailure under
+        REPEATABLE READ or SERIALIZABLE.
 
         Args:
             queue (str): the queue's name.
@@ -213,11 +213,10 @@ class QueueCalls(Caller):
         do only what both may, so SET ROLE cannot widen access. A job in a queue where the role
         may not make the call is reported as not found.
 
-        A role without any grant may do on every queue what its membership in the pgbaton roles
-        allows. While any queue-restricted role exists, a role without a grant must itself be a
-        member of the role that a call needs; running inside a member's function is not enough.
-        Superusers are never restricted. Grants are stored by role name, so a renamed role has
-        none.
+        The role stays restricted until unrestrict_role. Any other role may do on every queue
+        what its membership in the pgbaton roles allows. While any queue-restricted role exists,
+        it must itself be a member of the role that a call needs; running inside a member's
+        function is not enough. Superusers are never restricted.
 
         Raises UnknownQueue, NotPermitted (the caller is queue-restricted),
         psycopg.errors.UndefinedObject (no such role), psycopg.errors.NullValueNotAllowed or
@@ -382,8 +381,7 @@ class QueueCalls(Caller):
     async def revoke_queue(self, role: str, queue: str, action: str) -> bool:
         """Revokes a grant and returns whether it existed.
 
-        A role that loses its last grant becomes unrestricted, so revoke its membership in the
-        pgbaton roles as well.
+        The role stays restricted, also without any grant.
 
         Raises UnknownQueue, NotPermitted (the caller is queue-restricted),
         psycopg.errors.NullValueNotAllowed or psycopg.errors.InvalidParameterValue.
@@ -614,6 +612,60 @@ class QueueCalls(Caller):
         """
         return await self._value(
             bool, "set_tenant_mode", {"queue": text(queue)}, enabled=boolean(enabled)
+        )
+
+    async def subscribe(self, queue: str, topic_pattern: str) -> None:
+        """Subscribes a queue to the topics that match a pattern.
+
+        Does nothing if the subscription exists. The queue gets one job for a message, however
+        many of its patterns match.
+
+        A queue-restricted role may only repeat a subscription, since a new one affects every
+        publisher of its topics.
+
+        Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed or
+        psycopg.errors.InvalidParameterValue.
+
+        Args:
+            queue (str): the queue's name.
+            topic_pattern (str): dot-separated words, where * matches one word and # any number
+                of words; up to 255 bytes.
+        """
+        await self._run("subscribe", {"queue": text(queue), "topic_pattern": text(topic_pattern)})
+
+    async def unrestrict_role(self, role: str) -> bool:
+        """Lifts a role's restriction and deletes its grants, so that it may use every queue.
+
+        Returns whether it had one. A role that belongs to another restricted role is still
+        restricted by that one.
+
+        Raises NotPermitted (the caller is queue-restricted) or
+        psycopg.errors.NullValueNotAllowed.
+
+        Args:
+            role (str): its name; it need not exist any more.
+
+        Returns:
+            bool: whether it had one.
+        """
+        return await self._value(bool, "unrestrict_role", {"role": text(role)})
+
+    async def unsubscribe(self, queue: str, topic_pattern: str) -> bool:
+        """Removes a subscription and returns whether it existed.
+
+        Jobs that it delivered remain.
+
+        Raises UnknownQueue or psycopg.errors.NullValueNotAllowed.
+
+        Args:
+            queue (str): the queue's name.
+            topic_pattern (str): as it was given to subscribe.
+
+        Returns:
+            bool: whether it existed.
+        """
+        return await self._value(
+            bool, "unsubscribe", {"queue": text(queue), "topic_pattern": text(topic_pattern)}
         )
 
     async def update_queue(

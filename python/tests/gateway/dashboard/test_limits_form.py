@@ -194,6 +194,5 @@ def test_the_form_is_hidden_from_roles_that_cannot_set_limits(
                 expect(line).to_be_visible()
                 button = line.get_by_role("button", name=f"Limits of queue {name}", exact=True)
                 expect(button).to_have_count(1 if name in offered else 0)
-    for name, action in ((queue, "operate"), (queue, "monitor"), (other, "monitor")):
-        client.revoke_queue(roles["narrow"], name, action)
+    client.unrestrict_role(roles["narrow"])
     client.drop_queue(other, force=True)

@@ -337,7 +337,7 @@ def test_a_role_without_queues_is_not_told_that_all_is_well(
         expect(page.locator("#fine")).to_be_empty()
         expect(page.locator("#queues .nothing")).to_have_text("You have access to no queue.")
         expect(row(page, "dead", "timeout")).to_be_visible()
-    client.revoke_queue(roles["narrow"], queue, "operate")
+    client.unrestrict_role(roles["narrow"])
 
 
 def test_a_malformed_url(page: Page) -> None:

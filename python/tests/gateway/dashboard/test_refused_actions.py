@@ -214,7 +214,7 @@ def narrowed(
             Place(page, client, queue),
             lambda: client.revoke_queue(roles["narrow"], queue, "operate"),
         )
-    client.revoke_queue(roles["narrow"], queue, "monitor")
+    client.unrestrict_role(roles["narrow"])
 
 
 @pytest.mark.slow

@@ -576,8 +576,7 @@ def test_a_restricted_role_is_offered_actions_for_its_queues(
         line = row(page, "schedules", f"of {queue}")
         expect(line).to_be_visible()
         expect(line.get_by_role("button")).to_have_count(0)  # it takes a role that is not narrowed
-    for name, action in ((queue, "operate"), (queue, "monitor"), (other, "monitor")):
-        client.revoke_queue(roles["narrow"], name, action)
+    client.unrestrict_role(roles["narrow"])
     client.drop_queue(other, force=True)
 
 

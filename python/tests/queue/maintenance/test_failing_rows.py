@@ -221,6 +221,7 @@ WITHOUT_ROWS = {
     "tenants": "only deletes, and skips locked rows",
     "lost turns": "only adds and deletes turns, and skips locked rows",
     "note of the time": "one row",
+    "roles": "rewrites the grants of renamed roles together, since names may be swapped",
     "inbox": "empties a table as a whole",
     "retention": "tries each batch by itself",
     "orphans": "tries each page by itself",

@@ -217,6 +217,7 @@ BACKLOGS = {
 }
 WITHOUT_BACKLOG = {
     "note of the time": "writes one row",
+    "roles": "reads the grants, which an operator makes one by one",
     "inbox": "truncates one table",
 }
 AT_THEIR_OWN_PACE = {"lost events", "keys", "lost turns", "sleepers"}

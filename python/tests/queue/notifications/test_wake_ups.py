@@ -46,7 +46,7 @@ NEVER = {
     "the trigger of the view enqueue_inbox, which is tried": "enqueue_inbox_rows",
     "what it makes due or takes back, a sleeper's own look does as well: by the clock, below":
         "run_maintenance recover_stale_jobs",
-    "another role's queues: test_a_grant_wakes": "grant_queue revoke_queue",
+    "another role's queues: test_a_grant_wakes": "grant_queue revoke_queue unrestrict_role",
     "a matrix of their own, in test_new_queues.py": "create_queue create_fifo_queue",
     "test_dropping_a_queue_wakes": "drop_queue",
     "leases only: test_a_shorter_lease_wakes": "update_queue",
@@ -860,6 +860,10 @@ def test_workers_of_two_roles_may_share_a_name(open_session: Open) -> None:
         other.lie_down()
         db.rows("select pgbaton.revoke_queue('pgbaton_test_other', 'theirs', 'work')")
         assert other.heard() == 1
+        sleeper.lie_down()
+        sleeper.heard()
+        db.rows("select pgbaton.unrestrict_role('pgbaton_test_other')")
+        assert sleeper.heard() == 1
     finally:
         theirs.rows("reset role")
         db.rows("delete from pgbaton.queue_grant")

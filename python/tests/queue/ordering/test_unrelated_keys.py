@@ -141,8 +141,6 @@ PRODUCING: dict[str, Callable[[Stranger], None]] = {
         f" singleton_key => %(key)s, {LABELS})"
     ),
     "publish": simply(f"select pgbaton.publish('topic', '1', %(key)s, {LABELS})"),
-    "subscribe": simply("select pgbaton.subscribe('q', 'of.' || %(n)s || %(labels)s)"),
-    "unsubscribe": simply("select pgbaton.unsubscribe('q', 'of.' || %(n)s || %(labels)s)"),
     "job_id_of": simply("select pgbaton.job_id_of('q', 'none')"),
     "result_header": simply("select pgbaton.result_header(repeat('t', 16))"),
     "wait_for_results": simply("select from pgbaton.wait_for_results('{1}', repeat('t', 16), '0')"),

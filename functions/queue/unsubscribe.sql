@@ -9,7 +9,7 @@ as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
 begin
-    perform pgbaton._require_action(v_queue, 'enqueue');
+    perform pgbaton._require_action(v_queue, 'operate');
     delete from pgbaton.subscription as s
     where s.queue_id = v_queue.id and s.topic_pattern = unsubscribe.topic_pattern;
     return found;

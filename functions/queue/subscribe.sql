@@ -9,16 +9,16 @@ language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
 as $$
 declare
-    v_queue constant pgbaton.queue := pgbaton._lock_queue_shared(queue);
+    v_queue constant pgbaton.queue := pgbaton._lock_queue_shared(queue, 'operate');
 begin
     perform pgbaton._check_topic(topic_pattern, true);
-    if pgbaton._allowed_queues('enqueue') is not null and exists (
+    if pgbaton._allowed_queues('operate') is not null and exists (
         select from pgbaton.subscription as s
         where s.queue_id = v_queue.id and s.topic_pattern = subscribe.topic_pattern
     ) then
         return;
     end if;
-    perform pgbaton._require_all_queues('enqueue');
+    perform pgbaton._require_all_queues('operate');
     insert into pgbaton.subscription (queue_id, topic_pattern, created_at)
     values (v_queue.id, topic_pattern, pgbaton._now())
     on conflict on constraint subscription_pkey do nothing;
