@@ -43,6 +43,7 @@ _STAMP = "comment on schema pgbaton is 'pgbaton @version@ build @build@';\n"
 _VERSION = re.compile(r"^default_version = '([^']+)'", re.MULTILINE)
 _VERSION_FORM = re.compile(r"[0-9]+\.[0-9]+\.[0-9]+(\.dev[0-9]+)?")
 _CREATE = re.compile(r"^create or replace function pgbaton\.(\w+)", re.MULTILINE)
+_TABLE = re.compile(r"^create (?:unlogged )?table pgbaton\.(\w+)", re.MULTILINE)
 _CALL = re.compile(r"\bpgbaton\.(\w+)\s*\(")
 _OR_REPLACE = re.compile(r"^create or replace ", re.MULTILINE)
 _FUNCTION = re.compile(
@@ -215,6 +216,11 @@ def _with_comment(file: Path) -> str:
 
 def _sql_files(root: Path, folder: str) -> list[Path]:
     return sorted((root / "sql" / folder).glob("*.sql"))
+
+
+def table_names(root: Path) -> set[str]:
+    """The tables of a fresh installation."""
+    return {name for file in _sql_files(root, "schema") for name in _TABLE.findall(_read(file))}
 
 
 def _hash(text: str) -> str:

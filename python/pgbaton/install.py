@@ -38,6 +38,30 @@ _LOOK = """
         on p.pronamespace = n.oid and p.proname = 'version' and p.prosecdef and p.pronargs = 0
     where n.nspname = 'pgbaton'
 """
+# What `drop schema pgbaton cascade` would drop or change, beyond the schema's own contents.
+_DEPENDENTS = """
+    with recursive own (classid, objid) as (
+        select 'pg_namespace'::regclass::oid, 'pgbaton'::regnamespace::oid
+        union
+        select d.classid, d.objid
+        from own inner join pg_depend as d on (d.refclassid, d.refobjid) = (own.classid, own.objid)
+        where d.deptype = 'i' or case d.classid::regclass::text
+            when 'pg_attrdef' then d.deptype = 'a'
+            when 'pg_default_acl' then true
+            when 'pg_trigger' then d.deptype = 'a' and exists (
+                select from pg_trigger as t inner join pg_proc as p on p.oid = t.tgfoid
+                where t.oid = d.objid and p.pronamespace = 'pgbaton'::regnamespace
+            )
+            else (pg_identify_object(d.classid, d.objid, 0)).schema = 'pgbaton'
+                and d.classid <> 'pg_extension'::regclass
+        end
+    )
+    select distinct pg_describe_object(d.classid, d.objid, d.objsubid)
+    from own inner join pg_depend as d on (d.refclassid, d.refobjid) = (own.classid, own.objid)
+    where (d.classid, d.objid) not in (table own)
+        and (pg_identify_object(d.classid, d.objid, 0)).schema is distinct from 'pg_toast'
+    order by 1
+"""
 _INDEX_LOCK = "pg_catalog.hashtextextended('pgbaton.indexes', 0)"
 _FOREIGN_SCHEMA = (
     "a schema named pgbaton exists that pgbaton did not create: to install into it, it must be"
@@ -99,6 +123,7 @@ def has_stray_grants(conn: psycopg.Connection[Any]) -> bool:
 def install(target: psycopg.Connection[Any] | str, *, replace: bool = False) -> Outcome:
     """Installs if there is nothing yet; `replace` drops what is there, with all its jobs, first.
 
+    It refuses to replace an installation on which anything outside its schema depends.
     An existing installation of this build only loses the privileges that a restore left open.
     Runs in a transaction of its own, so a connection must not be inside one.
     """
@@ -290,4 +315,10 @@ def _drop(conn: psycopg.Connection[Any], found: Installed) -> None:
         raise InstallError("pgbaton is an extension here: use drop extension and create extension")
     if not found.version:
         raise InstallError(_FOREIGN_SCHEMA)
+    if dependents := _values(conn, _DEPENDENTS):
+        more = f" and {len(dependents) - 5} more" if len(dependents) > 5 else ""
+        raise InstallError(
+            f"replacing pgbaton would also drop {'; '.join(dependents[:5])}{more}:"
+            " drop or change these first, or run pgbaton upgrade"
+        )
     conn.execute("drop schema pgbaton cascade")

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from datetime import timedelta
+from functools import cache
 
+from pgbaton import _assemble
+from pgbaton._util.text import quoted
 from pgbaton.testing._target import Target
 
 ADVANCE = """
@@ -23,6 +27,7 @@ SET_RIGHT = """
     create or replace function pgbaton._now() returns timestamptz language sql volatile
     as $$ select clock_timestamp() $$
 """
+TEST_WORDS = frozenset({"test", "tests", "testing", "testdb", "pytest", "unittest"})
 KEPT = (
     "channel_secret",
     "enqueue_run",
@@ -45,17 +50,17 @@ CLEAN = """
         for v_table in
             select c.oid from pg_catalog.pg_class as c
             where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r'
-                and c.relname <> all ('{KEPT}')
+                and c.relname = any ('{TABLES}')
         loop
-            execute format('select exists (select from %s)', v_table) into v_is_filled;
+            execute format('select exists (select from only %s)', v_table) into v_is_filled;
             if v_is_filled then
-                execute format('delete from %s', v_table);
+                execute format('delete from only %s', v_table);
             end if;
         end loop;
         update pgbaton.permit set used = 0, ordinal = null, lease_token = null, free_at = null;
     end
     $$
-""".replace("KEPT", ",".join(KEPT))
+"""
 RESET_SCHEDULES = """
     update pgbaton.schedule
     set next_run_at = least(next_run_at, pgbaton._cron_next(cron, time_zone, pgbaton._now())),
@@ -117,9 +122,15 @@ async def run_schedules(target: Target) -> None:
     await target.rows("select from pgbaton._run_schedules(pgbaton._now())")
 
 
+@cache
+def _clean_statement() -> str:
+    tables = _assemble.table_names(_assemble.source_root()).difference(KEPT)
+    return CLEAN.replace("TABLES", ",".join(sorted(tables)))
+
+
 async def clean(target: Target) -> None:
     await require_test(target)
-    await target.rows(CLEAN)
+    await target.rows(_clean_statement())
     [(is_moved,)] = await target.rows(
         "select btrim(prosrc, E' \\n') <> 'select clock_timestamp()'"
         " from pg_catalog.pg_proc where oid = to_regproc('pgbaton._now')"
@@ -132,7 +143,10 @@ async def clean(target: Target) -> None:
 async def require_test(target: Target) -> None:
     """Raises unless this is a test database, to protect the jobs and the clock of a live one."""
     [(name,)] = await target.rows("select current_catalog::text")
-    if "test" not in name.lower():
+    if not TEST_WORDS.intersection(
+        word.lower() for word in re.findall("[A-Z]?[a-z]+|[A-Z]+", name)
+    ):
         raise ValueError(
-            f"this is only for test databases, which have `test` in their name, not for {name!r}"
+            "this is only for test databases, which have the word `test` in their name,"
+            f" not for {quoted(name)}"
         )

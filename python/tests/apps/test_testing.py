@@ -413,8 +413,46 @@ def test_assert_enqueued_shows_what_differs(test_dsn: str) -> None:
 def test_a_database_that_is_in_use_is_left_alone(test_dsn: str) -> None:
     with psycopg.connect(test_dsn, dbname="postgres", autocommit=True) as connection:
         for call in (lambda: clean(connection), lambda: advance_clock(connection, DAY)):
-            with pytest.raises(ValueError, match="have `test` in their name"):
+            with pytest.raises(ValueError, match="`test` in their name"):
                 call()
+
+
+@pytest.mark.parametrize(
+    ("name", "is_for_tests"),
+    [
+        ("attestations", False),
+        ("latest", False),
+        ("CONTESTS", False),
+        ("shop_test2", True),
+        ("ShopTests", True),
+        ("testdb", True),
+    ],
+)
+def test_test_must_be_a_word_of_the_name(test_dsn: str, name: str, is_for_tests: bool) -> None:
+    with psycopg.connect(test_dsn, dbname="postgres", autocommit=True) as admin:
+        admin.execute(f'create database "{name}"')
+        try:
+            with (
+                psycopg.connect(test_dsn, dbname=name, autocommit=True) as connection,
+                # Past the guard, it misses pgbaton.
+                pytest.raises(psycopg.errors.InvalidSchemaName if is_for_tests else ValueError),
+            ):
+                clean(connection)
+        finally:
+            admin.execute(f'drop database "{name}" with (force)')
+
+
+def test_clean_leaves_tables_of_the_application_alone(test_dsn: str) -> None:
+    with psycopg.connect(test_dsn) as connection:
+        connection.execute("create table pgbaton.mine as select 1")
+        connection.execute("create table archive () inherits (pgbaton.audit)")
+        connection.execute("insert into archive select * from pgbaton.audit")
+        connection.execute("insert into archive values (0, now(), 'me', 'kept')")
+        before = connection.execute("table archive").fetchall()
+        clean(connection)
+        assert connection.execute("table pgbaton.mine").fetchall() == [(1,)]
+        assert connection.execute("table archive").fetchall() == before
+        connection.rollback()
 
 
 def test_clean_keeps_the_configuration(test_dsn: str) -> None:

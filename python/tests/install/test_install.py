@@ -109,6 +109,33 @@ def test_another_build_is_replaced_only_on_request(dsn: str, version: str) -> No
     assert installer.install(dsn) == "unchanged"
 
 
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "create table mine as select state from pgbaton.jobs",
+        "create table mine (states pgbaton.job_state[])",
+        "create table mine (queue integer references pgbaton.queue)",
+        "create table mine (version text default pgbaton.version())",
+        "create table mine () inherits (pgbaton.audit)",
+        "create view mine as select id from pgbaton.jobs",
+        "create materialized view mine as select pgbaton.version()",
+        "create domain mine as pgbaton.job_state",
+        "create function mine() returns text return pgbaton.version()",
+        "create statistics mine on action, queue from pgbaton.audit",
+        "create policy mine on pgbaton.audit using (true)",
+        "create rule mine as on delete to pgbaton.audit do instead nothing",
+        "create publication mine for table pgbaton.audit",
+        "create publication mine for tables in schema pgbaton",
+        "create trigger mine before update on pgbaton.audit for each row"
+        " execute function suppress_redundant_updates_trigger()",
+    ],
+)
+def test_replacing_refuses_to_drop_what_depends_on_the_schema(conn, statement: str) -> None:
+    conn.execute(statement)
+    with pytest.raises(installer.InstallError, match="mine"):
+        installer.install(conn, replace=True)
+
+
 @pytest.mark.parametrize("replace", [False, True])
 def test_a_schema_of_somebody_else_is_never_touched(empty_dsn: str, replace: bool) -> None:
     with psycopg.connect(empty_dsn) as conn:
