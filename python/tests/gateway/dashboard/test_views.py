@@ -85,7 +85,7 @@ def test_a_keys_jobs_load_before_its_history(page, gateway, client, fifo):
     made = client.enqueue_batch(fifo, range(50), ["k"] * 50)
     for _ in range(22):
         finish_next(client, fifo)
-    held = Held(page, re.compile(r"/ui/jobs\?.*after="))
+    held = Held(page, re.compile(r"/ui/jobs\?.*key=k"))
     page.goto(f"{gateway.url}/#key/{fifo}/k")
     held.is_there()
     expect(ids_in(page, "waiting")).to_have_count(20)
