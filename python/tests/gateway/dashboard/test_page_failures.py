@@ -299,7 +299,10 @@ def test_a_url_keeps_its_filter(in_berlin: Page, gateway: Served, queue: str, in
         page.locator("#jobs").get_by_role("button", name="Search").click()
 
 
-@pytest.mark.parametrize("what", ["state=done", "created_after=yesterday", "payload=order 17"])
+@pytest.mark.parametrize(
+    "what",
+    ["state=done", "created_after=yesterday", "payload=order 17", "tag=a&tag=b", "tag=", "tags=a"],
+)
 def test_an_invalid_condition_is_not_ignored(
     page: Page, gateway: Served, queue: str, what: str
 ) -> None:

@@ -97,6 +97,7 @@ def test_a_keys_jobs_load_before_its_history(page, gateway, client, fifo):
 
 
 def test_a_key_without_order_lists_all_its_jobs(page, gateway, client, queue):
+    client.set_fifo_mode(queue, False)
     client.enqueue_batch(queue, [1, 2], ["k", "k"])
     page.goto(f"{gateway.url}/#key/{queue}/k")
     expect(page.locator("#key .timeline .badge")).to_have_text(["pending", "pending"])
