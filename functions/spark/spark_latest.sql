@@ -4,7 +4,8 @@
 -- is_overtaken: that job has completed, but the effect of another job of the row may be newer. The other one completed
 -- later or, if no key kept them in order, while the latest was running.
 -- dead_letters: the row's other jobs that have failed and could be retried.
--- Raises PB001, PB009 (also if you may not monitor the queue), 22004 or 2202E.
+-- Other producers' jobs are left out, unless you may monitor the queue.
+-- Raises PB001, PB009, 22004 or 2202E.
 create or replace function pgbaton.spark_latest(queue text, row_ids text[])
 returns table (row_id text, latest_id text, is_overtaken boolean, dead_letters bigint[])
 language plpgsql volatile security definer
@@ -16,10 +17,11 @@ set jit = off
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
+    v_readable constant int8multirange := pgbaton._readable_jobs(v_queue.id);
     v_ids text[];  -- those of one row, the latest first
     v_jobs bigint[];
 begin
-    perform pgbaton._require_action(v_queue, 'enqueue'), pgbaton._require_monitor(v_queue.id);
+    perform pgbaton._require_action(v_queue, 'enqueue');
     perform pgbaton._check_known_ids(row_ids);
     for row_id, v_ids, v_jobs in
         select u.id, k.ids, k.jobs
@@ -39,6 +41,7 @@ begin
                 where n.queue_id = v_queue.id and starts_with(n.dedup_id || '', p.prefix)
                     and n.dedup_id between p.prefix and greatest(p.prefix || 'z', p.prefix || repeat('a', 66))
             ) as d
+            where d.job_id <@ v_readable
         ) as k
         order by u.ordinal
     loop

@@ -1,7 +1,7 @@
 -- For map_rows: gives the priority 101 to those of these jobs of the queue that wait for a retry, and returns their
 -- ids. Once due, they run before the rows that have not been tried, which have the priority 100. It leaves alone
--- a job of any other priority.
--- Raises PB001, PB009 (also if you may not monitor the queue), PB010 (too many lanes), 22004 or 2202E.
+-- a job of any other priority, and another producer's unless you may monitor the queue.
+-- Raises PB001, PB009, PB010 (too many lanes), 22004 or 2202E.
 create or replace function pgbaton.spark_retry_first(queue text, job_ids bigint[])
 returns bigint[]
 language plpgsql volatile security definer
@@ -13,17 +13,18 @@ set jit = off
 as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._lock_queue_shared(queue);
+    v_readable constant int8multirange := pgbaton._readable_jobs(v_queue.id);
     v_spans pgbaton.span[];
     v_group record;
     v_moved pgbaton.span[];
 begin
-    perform pgbaton._require_monitor(v_queue.id);
     perform pgbaton._check_ids(job_ids);
     job_ids := array(
         select distinct u.id from unnest(job_ids) as u (id)
         cross join lateral pgbaton._live_span(u.id) as s
         where s.queue_id = v_queue.id
             and (select l.priority from pgbaton.lane as l where l.id = s.lane_id) in (100, 101)
+            and u.id <@ v_readable
     );
     v_spans := pgbaton._detach_jobs(job_ids, '{retry}');
     -- An operator may have changed a priority before the job was locked. Such a job is put back as it is.

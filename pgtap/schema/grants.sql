@@ -32,7 +32,6 @@ grant pgbaton_operator to tap_narrow, tap_free;
 create role tap_member;
 grant tap_narrow to tap_member;
 select pgbaton.grant_queue('tap_narrow', 'mine', :'action');
-select pgbaton.grant_queue('tap_narrow', 'mine', 'monitor') where :'action' = 'enqueue';  -- for spark_lookup
 select pgbaton.grant_queue('tap_narrow', q, a)
 from unnest('{theirs,theirs_fifo}'::text[]) as q, unnest('{enqueue,work,operate,monitor}'::text[]) as a where a <> :'action';
 
@@ -139,8 +138,7 @@ select is_empty(
     'and then it is refused again'
 );
 select is(
-    (select count(*)::integer from pgbaton.audit where action in ('grant_queue', 'revoke_queue', 'unrestrict_role')),
-    12 + (:'action' = 'enqueue')::integer, 'grants are audited'
+    (select count(*)::integer from pgbaton.audit where action in ('grant_queue', 'revoke_queue', 'unrestrict_role')), 12, 'grants are audited'
 );
 -- Upkeep is for all queues, whoever runs it.
 select tap.set_now('2031-01-01 00:00+00');

@@ -35,11 +35,7 @@ select is_empty(
     'public_api.toml or sample in calls.sql has a value for each argument without a default'
 );
 select is(
-    v.state, case
-        when not v.may then '42501'
-        when (:'public_api'::jsonb -> v.name) ? 'needs_monitor' and :'may' !~ 'monitor' then 'PB009'
-        else '00000'
-    end, case when v.may then 'may: ' else 'may not: ' end || v.name
+    v.state, case when v.may then '00000' else '42501' end, case when v.may then 'may: ' else 'may not: ' end || v.name
 )
 from verdict as v order by v.may desc, v.name;
 select is_empty(

@@ -24,7 +24,8 @@ begin
                 p.oid, p.proname::text as name, p.proowner as owner, p.proacl as acl, 'execute' as privileges,
                 'routine ' || p.oid::regprocedure::text as target
             from pg_proc as p
-            where p.pronamespace = 'pgbaton'::regnamespace and p.prorettype <> 'trigger'::regtype and p.prosecdef
+            where p.pronamespace = 'pgbaton'::regnamespace and p.prorettype <> 'trigger'::regtype
+                and not starts_with(p.proname, '_')
             union all
             select
                 c.oid, c.relname, c.relowner, c.relacl,

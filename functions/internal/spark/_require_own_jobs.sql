@@ -4,11 +4,19 @@ returns void
 language plpgsql stable
 as $$
 begin
-    perform pgbaton._require_monitor(o.queue_id)
+    perform
     from (
         select distinct g.queue_id from pgbaton.enqueue_range as g
         where g.run_id = _require_own_jobs.run_id and g.lo between first_id and last_id
             and (queue_ids is null or g.queue_id = any (queue_ids)) and g.producer <> pgbaton._actor()
-    ) as o;
+        offset 0
+    ) as o
+    where not pgbaton._may_monitor(o.queue_id);
+    if found then
+        raise exception using
+            errcode = 'PB009',
+            message = format('role %s may not read the jobs of other producers', pgbaton._actor()),
+            hint = 'Grant it pgbaton_monitor and, if it is queue-restricted, the action monitor with grant_queue().';
+    end if;
 end;
 $$;

@@ -12,26 +12,15 @@ declare
         cross join lateral unnest(g.los, g.his) as r (lo, hi)
         where g.run_id = _run_duplicates.run_id
     );
-    v_hidden integer[];  -- the queues that the caller may not monitor
-    v_ids int8range;
-    v_earlier int8multirange := '{}';
 begin
-    select array_agg(d.queue_id), int8range(min(d.lo), max(d.hi), '[]') into v_hidden, v_ids
-    from (
-        select n.queue_id, min(n.job_id) as lo, max(n.job_id) as hi from pgbaton.enqueue_duplicate as n
-        where n.run_id = _run_duplicates.run_id and n.job_id between first_id and last_id
-        group by n.queue_id
-        offset 0
-    ) as d
-    where not pgbaton._may_monitor(d.queue_id);
-    if v_hidden is not null then
-        select coalesce(range_agg(int8range(r.lo, r.hi, '[]')), '{}') into v_earlier
-        from pgbaton.enqueue_range as g
-        cross join lateral unnest(g.los, g.his) as r (lo, hi)
-        where g.lo < upper(v_ids) and (g.producer <> pgbaton._actor()) is not true
-            and int8range(r.lo, r.hi, '[]') && v_ids;
-    end if;
     return query
+    with readable as materialized (
+        select q.queue_id, pgbaton._readable_jobs(q.queue_id) as ids
+        from (
+            select distinct n.queue_id from pgbaton.enqueue_duplicate as n
+            where n.run_id = _run_duplicates.run_id and n.job_id between first_id and last_id
+        ) as q
+    )
     select
         d.job_id, (select q.name from pgbaton.queue as q where q.id = d.queue_id), d.part, null::text, null::jsonb,
         s.state, s.resolution, s.attempt, s.claimed_at, s.ended_at, e.last_error, e.result, d.dedup_id, null::text
@@ -57,7 +46,7 @@ begin
             limit 1
         )
         limit 1
-    ) as s on (d.queue_id = any (v_hidden)) is not true or d.job_id <@ v_earlier
+    ) as s on (select d.job_id <@ r.ids from readable as r where r.queue_id = d.queue_id)
     -- Only for jobs that still exist: a row of job_report can outlive its job, as after drop_queue.
     left join lateral (
         select n.last_error, n.result from pgbaton.job_report as n where n.job_id = d.job_id and s.state is not null
