@@ -8,7 +8,6 @@ from typing import Annotated, Any
 
 import typer
 
-from pgbaton._client.sync.prior_state import is_schedule_paused
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._io import (
     AsJson,
@@ -23,6 +22,7 @@ from pgbaton.cli._io import (
     print_unchanged,
 )
 from pgbaton.cli._payload import read_json
+from pgbaton.cli._setting_options import readable
 from pgbaton.cli._text import when
 from pgbaton.models import ScheduleOutcome
 
@@ -122,7 +122,8 @@ def disable(name: Name, dsn: Dsn = "", as_json: AsJson = False) -> None:
 
 def _pause(name: str, dsn: str, as_json: bool, paused: bool) -> None:
     with client_of(dsn) as client:
-        was_paused = is_schedule_paused(client, name)
+        schedules = readable(client.list_schedules)
+        was_paused = next((one.is_paused for one in schedules if one.name == name), None)
         next_run_at = client.pause_schedule(name, paused)
     done = {"name": name, "next_run_at": next_run_at}
     runs = f"runs {when(next_run_at)}: {next_run_at}"
