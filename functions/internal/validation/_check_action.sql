@@ -7,7 +7,7 @@ begin
     if action is null or action not in ('enqueue', 'work', 'operate', 'monitor') then
         raise exception using
             errcode = 'invalid_parameter_value',
-            message = format('action %s is unknown', coalesce(quote_literal(action), 'null')),
+            message = format('action %s is unknown', coalesce(pgbaton._quoted(action), 'null')),
             hint = 'Use enqueue, work, operate or monitor.';
     end if;
 end;
