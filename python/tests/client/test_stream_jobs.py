@@ -19,6 +19,7 @@ from sessions import Clock
 from pgbaton import AsyncClient, ClaimedJob, Client, UnknownQueue
 from pgbaton._client.aio.operator import OperatorCalls
 from pgbaton._client.aio.queue import QueueCalls
+from pgbaton._client.aio.search import SearchCalls
 from pgbaton._client.aio.streams import ENDS_JOBS, ENDS_OTHERS
 from pgbaton._client.aio.worker import WorkerCalls
 
@@ -494,6 +495,7 @@ ENDS_NO_RUNNING_JOB = {
     "why_not_running",
     "worker_heartbeat",
     "failure_causes",
+    "find_jobs",
     "pause_tenant",
     "resume_tenant",
     "set_tenant_limits",
@@ -504,7 +506,7 @@ ENDS_NO_RUNNING_JOB = {
 
 def test_streams_know_every_call_that_ends_jobs() -> None:
     """A new call must be put where it belongs."""
-    groups = (OperatorCalls, QueueCalls, WorkerCalls)
+    groups = (OperatorCalls, QueueCalls, SearchCalls, WorkerCalls)
     calls = {name for group in groups for name in vars(group) if not name.startswith("_")}
     assert calls == ENDS_JOBS | ENDS_OTHERS | ENDS_NO_RUNNING_JOB
 
