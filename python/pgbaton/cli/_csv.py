@@ -198,10 +198,10 @@ def _header(rows: list[Row], layout: Layout) -> Row:
             return row
     first = header = rows[0]
     # A spreadsheet pads a title to the width of the table. An empty row ends it.
-    for above, below in pairwise(rows[:TITLE_ROWS]):
+    for place, (above, below) in enumerate(pairwise(rows[:TITLE_ROWS]), 1):
         if not (above.filled == 1 < len(above.cells) == len(below.cells) and above.names[0]):
             break
-        if below.filled > 1 and below.line > above.line + 1:
+        if below.filled > 1 and below.line > above.line + 1 and _is_unlike_data(rows[place:]):
             header = below
     if header.has_values:
         cause = "the header looks like data; add a line of column names, or pass --header-line"
@@ -213,7 +213,17 @@ def _header(rows: list[Row], layout: Layout) -> Row:
             " line of the header; for a single column, pass --header-line"
             f" {first.line} --delimiter tab",
         )
+    if header is first and len(rows) > 3 and _is_unlike_data(rows[1:]):
+        cause = "this may be the header, below a title; pass --header-line with the header's line"
+        raise bad_line(rows[1].line, cause)
     return header
+
+
+def _is_unlike_data(rows: list[Row]) -> bool:
+    """Whether the first row has only words, and each row below it a number, date or address."""
+    first, *rest = rows
+    is_words = first.filled == len(first.cells) and not first.has_values
+    return is_words and bool(rest) and all(row.has_values for row in rest)
 
 
 def _is_named(row: Row, layout: Layout) -> bool:

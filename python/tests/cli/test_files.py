@@ -155,6 +155,8 @@ def test_csv_shapes_and_options(enqueue, content, options, payloads):
         ("a.csv", "a;b,c\n1;2,3", "line 1: the delimiter may be"),
         ("a.csv", "name\nDoe, Jo\nRoe, Al", "line 1: this may be a title"),
         ("a.csv", "Orders\nid\n1\n2", "line 1: this may be a title"),
+        ("a.csv", "name,\n,\nAnn,called twice\nBob,\nCy,", "line 1: this may be a title"),
+        ("a.csv", "Orders,January\nid,n\n1,a\n2,b", "line 2: this may be the header"),
         ("a.csv", b"a,b\n1,2\n3,K\xf6ln", "line 3: not UTF-8"),
         ("a.json", "[1,\n2,\n]", "line 3: not JSON"),
         ("a.json", '[1,\n{"a": 2', "line 2: not JSON"),
