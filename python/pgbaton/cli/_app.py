@@ -9,6 +9,7 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperCommand, TyperGroup
 
+from pgbaton._util.text import quoted
 from pgbaton.cli import (
     _database,
     _dead,
@@ -58,7 +59,9 @@ class _Command(TyperCommand):
         That is usually an unset shell variable, and must not count as an option that is left out.
         """
         if not ctx.resilient_parsing:
-            values, _, order = self.make_parser(ctx).parse_args(list(args))
+            values, extra, order = self.make_parser(ctx).parse_args(list(args))
+            if extra:  # Typer would repeat them whole, even a DSN
+                ctx.fail(f"Got unexpected extra argument ({quoted(extra[0])})")
             given: Counter[Any] = Counter(order)
             for one, times in given.items():
                 is_switch = getattr(one, "is_flag", False) and not one.secondary_opts

@@ -74,3 +74,9 @@ def test_a_hint_keeps_all_conditions(run, client):
     client.cancel_jobs(job_ids=[job])
     said = run("job", "delete", "--untyped", "--payload", "a=1", "--payload", "b=x", "-y").stderr
     assert "--untyped --payload a=1 --payload b=x" in said
+
+
+def test_an_extra_argument_is_refused_without_its_password(run):
+    done = run("install", "postgresql://shop:hunter2@db/shop")
+    assert done.exit_code == 2
+    assert "hunter2" not in done.output
