@@ -12,7 +12,7 @@
 -- retry_delay: the wait before a retry.
 -- retry_backoff: whether that wait doubles from retry_delay up to retry_delay_max, with random jitter between 50% and
 -- 100% of that value.
--- retry_delay_max: the longest such wait.
+-- retry_delay_max: the longest such wait, unless retry_delay is longer.
 -- backoff_schedule: the wait after the first, second and later attempts, instead of retry_delay; the last entry
 -- repeats.
 -- lease: how long a claim lasts.

@@ -24,7 +24,7 @@ begin
         return v_delay;
     end if;
     return make_interval(secs => (0.5 + random() / 2) * least(
-        extract(epoch from queue.retry_delay_max)::double precision,
+        extract(epoch from greatest(queue.retry_delay_max, v_delay))::double precision,
         extract(epoch from v_delay)::double precision * power(2::double precision, least(attempt - 1, 62))
     ));
 end;

@@ -68,7 +68,8 @@ class QueueCalls(Caller):
             retry_backoff (bool): whether that wait doubles from retry_delay up to
                 retry_delay_max, with random jitter between 50% and 100% of that value. Default
                 true.
-            retry_delay_max (Interval): the longest such wait. Default 15 minutes.
+            retry_delay_max (Interval): the longest such wait, unless retry_delay is longer.
+                Default 15 minutes.
             backoff_schedule (Iterable[Interval]): the wait after the first, second and later
                 attempts, instead of retry_delay; the last entry repeats.
             lease (Interval): how long a claim lasts. Default 5 minutes.
@@ -150,7 +151,8 @@ class QueueCalls(Caller):
             retry_backoff (bool): whether that wait doubles from retry_delay up to
                 retry_delay_max, with random jitter between 50% and 100% of that value. Default
                 true.
-            retry_delay_max (Interval): the longest such wait. Default 15 minutes.
+            retry_delay_max (Interval): the longest such wait, unless retry_delay is longer.
+                Default 15 minutes.
             backoff_schedule (Iterable[Interval]): the wait after the first, second and later
                 attempts, instead of retry_delay; the last entry repeats.
             lease (Interval): how long a claim lasts. Default 5 minutes.
@@ -717,7 +719,7 @@ class QueueCalls(Caller):
             retry_delay (Interval): the wait before a retry.
             retry_backoff (bool): whether that wait doubles from retry_delay up to
                 retry_delay_max, with random jitter between 50% and 100% of that value.
-            retry_delay_max (Interval): the longest such wait.
+            retry_delay_max (Interval): the longest such wait, unless retry_delay is longer.
             backoff_schedule (Iterable[Interval]): the wait after the first, second and later
                 attempts, instead of retry_delay; the last entry repeats.
             lease (Interval): how long a claim lasts.
