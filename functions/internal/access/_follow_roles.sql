@@ -22,5 +22,12 @@ begin
     from unnest(v_stale) as g cross join lateral pgbaton._grantee(g) as r (id)
     order by r.id nulls last
     on conflict on constraint queue_grant_pkey do nothing;
+    -- A former name stays restricted, without grants, for the login that replaces the renamed one.
+    insert into pgbaton.queue_grant (queue_id, role_name, action, granted_at, role_id, server_id)
+    select 0, g.role_name, 'none', g.granted_at, r.id, case when r.id is not null then pgbaton._server_id() end
+    from unnest(v_stale) as g cross join lateral (select to_regrole(quote_ident(g.role_name))::oid) as r (id)
+    where pg_get_userbyid(pgbaton._grantee(g)) <> g.role_name
+    order by g.role_name
+    on conflict on constraint queue_grant_pkey do nothing;
 end;
 $$;

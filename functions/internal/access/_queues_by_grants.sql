@@ -11,9 +11,12 @@ declare
         when 'monitor' then 'pgbaton_monitor'
         else 'pgbaton_operator'
     end);
-    -- Null for a row from another server. If there is one, it is the first: see _follow_roles.
+    -- Null if the role was renamed or dropped. Also for a row from another server, which is first: see _follow_roles.
     v_grantees constant oid[] := array(
-        select case when g.server_id = pgbaton._server_id() then g.role_id end from pgbaton.queue_grant as g
+        select case
+            when g.server_id = pgbaton._server_id() and pg_get_userbyid(g.role_id) = g.role_name then g.role_id
+        end
+        from pgbaton.queue_grant as g
         order by g.server_id
         limit 17
     );
@@ -28,14 +31,14 @@ declare
     v_allowed integer[];
 begin
     -- While grants are few, it is cheaper to ask whether the caller belongs to any of their roles, in any way.
-    -- Superusers do. A role that was dropped is shown as a number, and may have a successor.
+    -- Superusers do.
     if cardinality(v_grantees) < 17 and pg_has_role(v_actor, v_required, 'usage') then
         <<shortcut>>
         begin
             foreach v_role in array v_grantees loop
                 exit shortcut when (
                     pg_has_role(v_actor, v_role, 'member') or pg_has_role(session_user, v_role, 'member')
-                ) is not false or v_role::regrole::text = v_role::text;
+                ) is not false;
             end loop;
             return null;
         end;
@@ -70,7 +73,7 @@ begin
             where g.server_id = pgbaton._server_id() and g.role_id = any ((select v_roles)::oid[])
         );
         if v_ids = '{}' then
-            -- Grants that _follow_roles has not matched with a role yet.
+            -- A restricted name restricts whoever takes it. The grants stay with a role that was renamed.
             continue when not exists (
                 select from pgbaton.queue_grant as g where g.role_name = any ((select v_names)::name[])
             );
@@ -79,7 +82,6 @@ begin
                 where g.role_name = any (v_names) and pgbaton._grantee(g) = any (v_roles)
             );
         end if;
-        continue when v_ids = '{}';  -- no grant for any action
         v_ids := array_remove(v_ids, null);
         if v_allowed is not null then
             v_ids := array(select unnest(v_ids) intersect select unnest(v_allowed));
@@ -95,8 +97,7 @@ begin
 
     -- After a restore, a restricted role that is missing may be the caller under another name.
     if v_grantees[1] is null then
-        select g.role_name into v_missing from pgbaton.queue_grant as g
-        where g.server_id <> pgbaton._server_id() and pgbaton._grantee(g) is null;
+        v_missing := pgbaton._missing_role();
     end if;
     if v_missing is null and (pgbaton._is_member(v_actor, v_required) or pgbaton._is_member(v_login, v_required)) then
         return null;
@@ -108,8 +109,8 @@ begin
         raise exception using
             errcode = 'PB009',
             message = format('the queue-restricted role %s does not exist on this server', pgbaton._quoted(v_missing)),
-            hint = 'Create it. If it has another name here, have the owner of pgbaton call grant_queue() for that '
-                'name, and unrestrict_role() for the old one.';
+            hint = 'If it has another name here, have the owner of pgbaton call grant_queue() for that name first. '
+                'Then create it, or call unrestrict_role() for it.';
     end if;
     return case when not found then '{}'::integer[] end;
 end;

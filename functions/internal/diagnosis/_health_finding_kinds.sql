@@ -92,7 +92,7 @@ as $$
         ('ended leases', null, null, null, 'run_maintenance', null,
             'Jobs with expired leases have not been recovered'),
         ('privileges', null, null, 'database', null, null,
-            'A restore has left functions or tables open to other roles'),
+            'A restore has left functions or tables open, or a restricted role missing'),
         ('transaction ids', null, null, 'database', null, null,
             'The database is running out of transaction ids'),
         ('id headroom', null, null, 'database', null, null,

@@ -43,7 +43,11 @@ SET_UP = """
             )
             select
                 count(g.role_name) > 0 as is_restricted,
-                array_agg(g.queue_id) filter (where g.action = expected.action) as ids,
+                array_agg(g.queue_id) filter (
+                    where g.action = expected.action and m.role = coalesce(
+                        (select oid from pg_roles where oid = g.role_id), m.role
+                    )
+                ) as ids,
                 bool_or(
                     pg_get_userbyid(m.role) = 'pgbaton_' || case expected.action
                         when 'enqueue' then 'producer' when 'work' then 'worker'
@@ -52,10 +56,8 @@ SET_UP = """
                     or m.role = (select nspowner from pg_namespace where nspname = 'pgbaton')
                 ) as may_act
             from membership as m
-            left join pgbaton.queue_grant as g on m.role = coalesce(
-                (select oid from pg_roles where oid = g.role_id),
-                (select oid from pg_roles where rolname = g.role_name)
-            )
+            left join pgbaton.queue_grant as g
+                on m.role = g.role_id or pg_get_userbyid(m.role) = g.role_name
             where pg_has_role(m.caller, m.role, v_membership)
                 or pg_has_role(m.caller, m.role, 'usage')
             group by m.caller

@@ -20,13 +20,19 @@ FUNCTIONS = """
     where pronamespace = 'pgbaton'::regnamespace and has_function_privilege(%s, oid, 'execute')
 """
 # Each of these steps once, in random order, make a round.
-STEPS = ["grant", "revoke", "rename"] * 6 + ["lift", "swap", "recreate", "drop_queue", "maintain"]
+STEPS = ["grant", "revoke", "rename"] * 6
+STEPS += ["lift", "swap", "rotate", "recreate", "drop_queue", "maintain"]
 FAULTS = {
     "the last grant frees": ("_revoke_grants", "unnest(v_revoked)", "unnest(v_revoked[:0])"),
     "a rename frees": (
         "_queues_by_grants",
         "g.role_id = any",
         "g.role_name = any (v_names) and g.role_id = any",
+    ),
+    "a former name is free": (
+        "_follow_roles",
+        "where pg_get_userbyid(pg",
+        "where false and pg_get_userbyid(pg",
     ),
     "a missing role is ignored": ("_queues_by_grants", "v_grantees[1] is null", "false"),
 }
@@ -114,11 +120,27 @@ class World:
         role.name = name
 
     def swap(self, role: Role) -> None:
+        self.maintain()
         other = self.rng.choice([r for r in self.roles if r is not role])
         names = role.name, other.name
         self.rename(role)
         self.rename(other, names[0])
         self.rename(role, names[1])
+        if role.grants is not None or other.grants is not None:
+            role.grants, other.grants = role.grants or set(), other.grants or set()
+        self.check()
+        self.maintain()
+
+    def rotate(self, role: Role) -> None:
+        """Another role takes the name of a restricted one, and the restriction with it."""
+        successor = self.rng.choice([r for r in self.roles if r is not role])
+        self.grant(role)
+        name = role.name
+        self.rename(role)
+        if self.rng.random() < 0.5:
+            self.maintain()
+        self.rename(successor, name)
+        successor.grants = successor.grants or set()
         self.check()
         self.maintain()
 
@@ -217,7 +239,7 @@ def test_a_planted_fault_is_caught(servers: list[embedded.Server], fault: str) -
         world.conn.execute(source.replace(right, wrong).encode())
         world.play()
 
-    with pytest.raises(AssertionError, match="gained"):
+    with pytest.raises(AssertionError, match="gained|lost"):
         list(map(play, range(5)))
 
 
