@@ -239,7 +239,7 @@ def test_a_planted_fault_is_caught(servers: list[embedded.Server], fault: str) -
         world.conn.execute(source.replace(right, wrong).encode())
         world.play()
 
-    with pytest.raises(AssertionError, match="gained|lost"):
+    with pytest.raises(AssertionError, match=r"gained|lost"):
         list(map(play, range(5)))
 
 

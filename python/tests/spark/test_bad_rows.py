@@ -100,7 +100,7 @@ REFUSED = [
     ("singleton_key", "repeat('k', 1025)", "'k'", "singleton_key is empty or longer"),
     ("singleton_key", "''", "'k'", "singleton_key is empty or longer"),
     ("after", "array(null, 1L)", "cast(array() as array<bigint>)", "after contains a null"),
-    ("on_failed", "'stop'", "cast(null as string)", "on_failed is 'stop'"),
+    ("on_failed", "'stop'", "cast(null as string)", 'on_failed is "stop"'),
     ("on_failed", "'run'", "cast(null as string)", "without after"),
     ("payload", "concat(repeat('[', 600), repeat(']', 600))", "'{}'", "nested deeper than 500"),
 ]

@@ -77,5 +77,5 @@ def test_read_history_rejects_an_unknown_queue_and_zero_partitions(
 ) -> None:
     with pytest.raises(UnknownQueue):
         read_history(spark, dsn, "nope")
-    with pytest.raises(ValueError, match="partitions is 0"):
+    with pytest.raises(ValueError, match="partitions is '0'"):
         read_history(spark, dsn, "mail", partitions=0)

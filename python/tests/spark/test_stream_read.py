@@ -201,7 +201,7 @@ def test_bad_options_are_named(dsn: str, spark: SparkSession) -> None:
             "option startingOffsets is 'now': pass earliest, latest",
             {"dsn": dsn, "startingOffsets": "now"},
         ),
-        ("partitions is 0", {"dsn": dsn, "partitions": "0"}),
+        ("partitions is '0'", {"dsn": dsn, "partitions": "0"}),
         ("option maxJobsPerTrigger is '0'", {"dsn": dsn, "maxJobsPerTrigger": "0"}),
         (
             'there is no option "jobs" for readStream: it applies to read',
