@@ -592,7 +592,8 @@ def _call_of(task: Task[..., Any], job: ClaimedJob) -> Callable[..., Any]:
         if run.locate:
             run.locate = task_locator()
         track_offloading(current.get_loop())
-        run.interrupt = partial(post, current.get_loop(), current.cancel)
+        run.task = current
+        run.interrupt = partial(post, current.get_loop(), run.cancel_task)
         try:
             job.raise_if_cancelled()  # asked to stop before there was anything to cancel
             return await task.acall(*args, **kwargs)
@@ -601,8 +602,8 @@ def _call_of(task: Task[..., Any], job: ClaimedJob) -> Callable[..., Any]:
             raise
         finally:
             run.interrupt = None
-            if run.cancel_reason:
-                await wait_for_offloaded(run)
+            run.has_seen_cancel |= run.is_task_cancelled
+            await wait_for_offloaded(run)
 
     return async_to_sync(call)
 

@@ -16,6 +16,7 @@ from pgbaton._runtime.handlers.batch import Batch, jobs_per_slot
 from pgbaton._runtime.handlers.hooks import Around, Failure, Observer, Surrounding
 from pgbaton._runtime.handlers.invoke import run_async, run_sync
 from pgbaton._runtime.handlers.isolation import group_of, list_size, may_share_retry
+from pgbaton._runtime.handlers.offloading import track_offloading, wait_for_offloaded
 from pgbaton._runtime.handlers.tracing import consumer_span
 from pgbaton._runtime.jobs.pauses import Pauses
 from pgbaton._runtime.jobs.run import FIELDS, Run, RunningJob
@@ -247,15 +248,22 @@ class Running:
                 note(outcome := await self._outcome_of_plain(run))
             return outcome
         if self._target.is_async:
-            return await asyncio.create_task(run_async(run, self._hooks.around))
+            return await asyncio.create_task(self._outcome_of_async(run))
         try:
             asyncio.get_running_loop()
         except RuntimeError:
-            return asyncio.run(run_async(run, self._hooks.around))
+            return asyncio.run(self._outcome_of_async(run))
         raise RuntimeError(
             "an event loop runs here: await run_jobs, with an AsyncClient or an asynchronous"
             " connection or session"
         )
+
+    async def _outcome_of_async(self, run: Run) -> Outcome:
+        track_offloading(asyncio.get_running_loop())
+        run.task = asyncio.current_task()
+        outcome = await run_async(run, self._hooks.around)
+        await wait_for_offloaded(run)
+        return outcome
 
     async def _outcome_of_plain(self, run: Run) -> Outcome:
         if not self._target.is_async:

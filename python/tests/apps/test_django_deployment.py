@@ -111,3 +111,44 @@ def test_an_async_task_is_retried_only_after_its_thread(shop, tmp_path, monkeypa
         wait_until(lambda: "failed, attempt" in caplog.text)
     assert state == "active"
     assert tasks.effects[:2] == ["begun", "ended"]
+
+
+CARELESS_TASKS = """
+import asyncio
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pgbaton.django.tasks import task
+
+executor, effects = ThreadPoolExecutor(), []
+
+def write(loop, timeout):
+    loop.call_soon_threadsafe(timeout.reschedule, 0)
+    time.sleep(0.5)
+    effects.append("written")
+
+@task(max_attempts=1)
+async def swallow():
+    with suppress(asyncio.CancelledError):
+        await asyncio.sleep(60)
+
+@task(max_attempts=1, singleton_key=lambda: "a")
+async def give_up():
+    loop = asyncio.get_running_loop()
+    async with asyncio.timeout(None) as timeout:
+        await loop.run_in_executor(executor, write, loop, timeout)
+"""
+
+
+@pytest.mark.parametrize(("name", "effects"), [("swallow", []), ("give_up", ["written"])])
+def test_an_async_task_hides_no_timeout_and_no_thread(shop, tmp_path, monkeypatch, name, effects):
+    from pgbaton.django._worker import make_worker
+
+    (tmp_path / f"{name}_tasks.py").write_text(CARELESS_TASKS)
+    monkeypatch.syspath_prepend(tmp_path)
+    tasks, client = importlib.import_module(f"{name}_tasks"), Client(connection=shop)
+    job_id = int(getattr(tasks, name).enqueue().id)
+    timeout = timedelta(seconds=0.3 if name == "swallow" else 60)
+    with tasks.executor, running(make_worker(timeout=timeout)):
+        wait_until(lambda: client.get_job(job_id).state in ("failed", "completed"))
+        assert (client.get_job(job_id).state, tasks.effects) == ("failed", effects)

@@ -6,8 +6,10 @@ import asyncio
 import os
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
@@ -262,6 +264,25 @@ def test_run_jobs_keeps_order_per_key(test_dsn: str) -> None:
         worker.handler("fifo")(lambda job: seen.append(job.payload))
         assert len(run_jobs(connection, worker).completed) == 3
         assert seen.index(1) < seen.index(3)
+
+
+def test_run_jobs_waits_for_a_thread_that_a_handler_gave_up(test_dsn: str) -> None:
+    worker, written = Worker(), []
+
+    def write(payload: int) -> None:
+        time.sleep(0.3 if payload == 1 else 0)
+        written.append(payload)
+
+    @worker.handler("fifo")
+    async def handle(job: RunningJob) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(0.1 if job.payload == 1 else None):
+                await asyncio.get_running_loop().run_in_executor(pool, write, job.payload)
+
+    with own_transaction(test_dsn) as connection, ThreadPoolExecutor() as pool:
+        Client(connection=connection).enqueue_batch("fifo", [1, 2], singleton_keys=["a", "a"])
+        run_jobs(connection, worker)
+    assert written == [1, 2]
 
 
 def test_run_jobs_checks_its_limits_and_arguments(test_dsn: str) -> None:

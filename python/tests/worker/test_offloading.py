@@ -1,4 +1,4 @@
-"""An interrupted async handler keeps its job until the thread that it was awaiting has ended."""
+"""An async handler keeps its job until the threads that it has awaited have ended."""
 
 from __future__ import annotations
 
@@ -127,22 +127,123 @@ def test_a_stop_releases_the_job_when_the_thread_has_ended(dsn, client, write):
     assert client.get_job(job_id).attempt == 0
 
 
-@pytest.mark.parametrize("way", ["background", "given up"])
-def test_a_thread_that_the_handler_does_not_await_holds_nothing(dsn, client, write, way):
+async def begun(write):
+    while not write.begun.is_set():
+        await asyncio.sleep(0.005)
+
+
+async def refuse(write):
+    await begun(write)
+    raise TimeoutError
+
+
+async def with_timeout(write, call=asyncio.to_thread):
+    async def expire():
+        await begun(write)
+        timeout.reschedule(0)
+
+    async with asyncio.TaskGroup() as group:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(None) as timeout:
+                group.create_task(expire())
+                await call(write)
+    raise TimeoutError
+
+
+async def with_late_wait_for(write):
+    writing = asyncio.create_task(asyncio.to_thread(write))
+    await begun(write)
+    await asyncio.wait_for(writing, 0.01)
+
+
+async def with_wait(write):
+    both = [asyncio.create_task(work) for work in (asyncio.to_thread(write), begun(write))]
+    await asyncio.wait(both, return_when=asyncio.FIRST_COMPLETED)
+    raise TimeoutError
+
+
+GIVING_UP = {
+    "timeout": with_timeout,
+    "own executor": lambda w: with_timeout(w, in_own_executor),
+    "shield": lambda w: with_timeout(w, lambda f: asyncio.shield(asyncio.to_thread(f))),
+    "sync_to_async": lambda w: with_timeout(w, WAYS["sync_to_async"]),
+    "wait_for": with_late_wait_for,
+    "gather": lambda w: asyncio.gather(asyncio.to_thread(w), refuse(w)),
+    "wait": with_wait,
+}
+
+
+@pytest.mark.parametrize(
+    ("way", "ending"),
+    [*((way, "raises") for way in GIVING_UP), ("gather", "returns"), ("timeout", "list")],
+)
+def test_a_key_waits_for_a_thread_that_its_handler_gave_up(dsn, client, write, way, ending):
+    worker, has_given_up = Worker(dsn), threading.Event()
+
+    @(worker.batch_handler if ending == "list" else worker.handler)("orders")
+    async def handle(job):
+        if has_given_up.is_set():
+            write.effects.append("later")
+            return
+        try:
+            await GIVING_UP[way](write)
+        except TimeoutError:
+            has_given_up.set()
+            if ending != "returns":
+                raise
+
+    worker.handler("mail")(lambda job: None)
+    first, second = client.enqueue_batch("orders", [1, 2], singleton_keys=["a", "a"])
+    with running(worker):
+        assert has_given_up.wait(PATIENCE)
+        assert write.begun.wait(PATIENCE)
+        wait_for_state(client, client.enqueue_job("mail"), "completed")  # a later report
+        assert (state_of(client, first), write.effects) == ("active", [])
+        write.gate.set()
+        wait_for_state(client, second, "completed")
+    assert write.effects == ["first"] + ["later"] * (1 if ending == "returns" else 2)
+
+
+def test_a_handler_that_returned_in_time_completes_after_its_thread(dsn, client, write, caplog):
     worker = Worker(dsn)
 
     @worker.handler("orders", timeout=SHORT)
     async def handle(job):
-        call = asyncio.get_running_loop().run_in_executor(None, write)
-        if way == "given up":
-            await asyncio.to_thread(write.begun.wait)
-            with suppress(TimeoutError):
-                await asyncio.wait_for(call, 0)
-        await asyncio.sleep(PATIENCE)
+        with suppress(TimeoutError):
+            await with_timeout(write)
 
     job_id = client.enqueue_job("orders", singleton_key="a", max_attempts=1)
     with running(worker):
-        wait_for_state(client, job_id, "failed")
+        wait_until(lambda: "has a hung handler" in caplog.text)
+        write.gate.set()
+        wait_for_state(client, job_id, "completed")
+
+
+@pytest.mark.parametrize("end", ["completed", "failed"])
+@pytest.mark.parametrize("way", ["future", "task", "task that gives up", "no key"])
+def test_background_work_and_jobs_without_a_key_do_not_wait(dsn, client, write, way, end):
+    worker, background = Worker(dsn), []
+    queue, key = ("mail", None) if way == "no key" else ("orders", "a")
+
+    async def give_up():
+        with suppress(TimeoutError):
+            await with_timeout(write)
+
+    @worker.handler(queue, timeout=SHORT)
+    async def handle(job):
+        if way == "future":
+            asyncio.get_running_loop().run_in_executor(None, write)
+        elif way == "no key":
+            await give_up()
+        else:
+            work = asyncio.to_thread(write) if way == "task" else give_up()
+            background.append(asyncio.create_task(work))
+        await begun(write)
+        await asyncio.sleep(PATIENCE if end == "failed" else 0.02)
+
+    job_id = client.enqueue_job(queue, singleton_key=key, max_attempts=1)
+    with running(worker):
+        wait_for_state(client, job_id, end)
         assert write.effects == []
         write.gate.set()
 

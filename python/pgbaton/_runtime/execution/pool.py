@@ -158,7 +158,8 @@ class HandlerPool:
         if not self._handover.accept(run):
             self._app.forget(task)
             return
-        run.interrupt = partial(post, self._app.loop, task.cancel)
+        run.task = task
+        run.interrupt = partial(post, self._app.loop, run.cancel_task)
         call = run_async if is_used() else run_async_untraced
         began = time.monotonic()
         try:
@@ -166,7 +167,7 @@ class HandlerPool:
                 outcome: Outcome = Unstarted()
             else:
                 outcome = Stopped() if run.cancel_reason else await call(run, self._around)
-            if run.cancel_reason:
+            if run.offloaded:
                 await wait_for_offloaded(run)
         except Exception as error:  # raised by a tracer
             outcome = of_error(error)

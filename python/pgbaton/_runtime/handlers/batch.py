@@ -48,6 +48,10 @@ class BatchCall(Run):
         self._first = first
         self.runs = runs
 
+    @property
+    def has_key(self) -> bool:
+        return any(run.has_key for run in self.runs)
+
     def note_progress(self, values: dict[str, Any]) -> None:
         self._first.note_progress(values)
 

@@ -111,6 +111,7 @@ async def run_async_untraced(run: Run, around: Sequence[Around]) -> Outcome:
             try:
                 return of_result(await run.handler.function(run.job))
             finally:
+                run.has_seen_cancel |= run.is_task_cancelled
                 run.context = contextvars.copy_context()
         async with AsyncExitStack() as stack:
             try:
@@ -121,7 +122,8 @@ async def run_async_untraced(run: Run, around: Sequence[Around]) -> Outcome:
                 if not is_unstored(error):
                     raise
                 unstored = of_error(error)
-            finally:
+            finally:  # before the hooks exit, since the handler sees no later cancellation
+                run.has_seen_cancel |= run.is_task_cancelled
                 run.context = contextvars.copy_context()
         return unstored or of_result(result)
     except asyncio.CancelledError as error:

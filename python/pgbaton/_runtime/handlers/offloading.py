@@ -1,6 +1,7 @@
 """Calls that an async handler has passed to an executor, as with `asyncio.to_thread`.
 
-Cancelling the handler does not stop one that has begun, so the job has to wait for it.
+Nothing stops one that has begun. So an attempt lasts until the calls that its interruption
+cancelled have ended and, if its job has a key, all calls that its handler has awaited.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from functools import partial
 from typing import Any
 
 from pgbaton._runtime.handlers.application import post
-from pgbaton._runtime.jobs.run import CURRENT, Run, RunningJob
+from pgbaton._runtime.jobs.run import CURRENT, Run
 
 
 def track_offloading(loop: asyncio.AbstractEventLoop) -> None:
@@ -24,12 +25,48 @@ def track_offloading(loop: asyncio.AbstractEventLoop) -> None:
 
 async def wait_for_offloaded(run: Run) -> None:
     """Ignores cancellations, since they would not stop the calls either."""
-    with suppress(asyncio.CancelledError):
-        await asyncio.sleep(0)  # a call that was cancelled just now has yet to be noted
-    for ended in run.offloaded:
-        while not ended.is_set():
-            with suppress(asyncio.CancelledError):
-                await ended.wait()
+    while call := next((one for one in run.offloaded or () if one.holds_attempt()), None):
+        with suppress(asyncio.CancelledError):
+            await call.ended.wait()
+
+
+class _Offloaded:
+    """A call, which is in its run's `offloaded` for as long as the attempt may have to wait."""
+
+    def __init__(self, run: Run, call: Future[Any], future: asyncio.Future[Any]) -> None:
+        self._run, self._call, self._future = run, call, future
+        self._holds = False
+        self.ended = asyncio.Event()
+        self._calls = run.offloaded = run.offloaded or set()
+        self._calls.add(self)
+        future.add_done_callback(self._on_done)
+        if run.has_key:  # gather, wait and shield leave the call graph when they give up
+            future.get_loop().call_soon(self.holds_attempt)
+
+    def holds_attempt(self) -> bool:
+        """Once true, it stays so. Background work is what the handler's task does not await."""
+        run, future = self._run, self._future
+        if not self._holds:
+            self._holds = (future.cancelled() and run.cancel_reason is not None) or (
+                run.has_key and _reaches(asyncio.capture_call_graph(future, limit=0), run.task)
+            )
+        return self._holds
+
+    def _on_done(self, future: asyncio.Future[Any]) -> None:
+        if future.cancelled() and not self._call.cancel() and self.holds_attempt():
+            self._call.add_done_callback(lambda _: post(future.get_loop(), self._end))
+        else:
+            self._end()
+
+    def _end(self) -> None:
+        self._calls.discard(self)
+        self.ended.set()
+
+
+def _reaches(graph: asyncio.FutureCallGraph | None, task: object) -> bool:
+    return graph is not None and (
+        graph.future is task or any(_reaches(waiter, task) for waiter in graph.awaited_by)
+    )
 
 
 class _RunInExecutor:
@@ -40,7 +77,9 @@ class _RunInExecutor:
     def __call__(
         self, executor: Executor | None, func: Callable[..., Any], *args: Any
     ) -> asyncio.Future[Any]:
-        if (job := CURRENT.get(None)) is None:
+        job = CURRENT.get(None)
+        run = job and job._run
+        if not (isinstance(run, Run) and run.task and run.task.get_loop() is self._loop):
             return self._original(executor, func, *args)
         if executor is None:  # a loop does not reveal its default executor
             call: Future[Any] = Future()
@@ -48,15 +87,8 @@ class _RunInExecutor:
         else:
             call = executor.submit(func, *args)
             awaited = asyncio.wrap_future(call, loop=self._loop)
-        awaited.add_done_callback(partial(self._note, job, call))
+        _Offloaded(run, call, awaited)
         return awaited
-
-    def _note(self, job: RunningJob, call: Future[Any], awaited: asyncio.Future[Any]) -> None:
-        """A call that the handler gave up by itself does not count."""
-        if awaited.cancelled() and job._run.cancel_reason and not call.cancel():
-            ended = asyncio.Event()
-            job._run.offloaded += (ended,)
-            call.add_done_callback(lambda _: post(self._loop, ended.set))
 
 
 def _call(call: Future[None], function: Callable[[], Any]) -> Any:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from asyncio import Event, TimerHandle, wrap_future
+from asyncio import Task, TimerHandle, wrap_future
 from collections.abc import Callable
 from contextvars import Context, ContextVar
 from dataclasses import dataclass, field, replace
@@ -268,8 +268,12 @@ class Run:
     """The context variables inside its hooks, where error trackers keep their scope."""
     locate: Callable[[], str] | None = None
     """Returns the handler's stack to another thread. Set only if it has a timeout."""
-    offloaded: tuple[Event, ...] = ()
-    """The ends of the calls in executors that its async handler was awaiting when interrupted."""
+    task: Task[Any] | None = None
+    """The task of an async handler."""
+    is_task_cancelled: bool = False
+    """The worker has cancelled that task. A handler that ends after this has seen it."""
+    offloaded: set[Any] | None = None
+    """The unfinished calls that it has passed to executors; see `offloading`."""
 
     # Requests to its owner
     cancel_reason: CancelReason | None = None
@@ -314,6 +318,10 @@ class Run:
         return self.job.max_attempts is not None and self.job.attempt >= self.job.max_attempts
 
     @property
+    def has_key(self) -> bool:
+        return self.job.singleton_key is not None
+
+    @property
     def effect_of_cancel(self) -> str:
         """What `cancel` does to the handler, for the log. A thread can only be asked."""
         is_interruptible = self.handler.kind != "thread" or (
@@ -329,6 +337,11 @@ class Run:
 
     def note_stop_seen(self) -> None:
         self.has_seen_cancel = self.has_seen_stop = True
+
+    def cancel_task(self) -> None:
+        """Call it in the task's loop, where the task is either suspended or done."""
+        assert self.task is not None
+        self.is_task_cancelled = self.task.cancel()
 
     def in_context(self, log: Callable[..., object], *arguments: Any, **named: Any) -> None:
         """Logs as if from the handler, so that the record joins the attempt's trace and scope."""
