@@ -25,7 +25,7 @@ HEADERS = {"Cache-Control": "no-store", "Connection": "keep-alive", "X-Accel-Buf
 class Events(StreamingResponse):
     """Sends encoded events until they end, the client leaves or stalls, or `stopping` is set.
 
-    The generator is closed in every case, which releases the jobs that it holds.
+    The generator is closed in every case, which releases the jobs that it has not sent.
     """
 
     def __init__(self, events: AsyncGenerator[bytes], stopping: asyncio.Event) -> None:
@@ -34,8 +34,8 @@ class Events(StreamingResponse):
         self._stopping = stopping
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        work = (self._stream(send), self.listen_for_disconnect(receive), self._shutdown())
-        tasks = [asyncio.create_task(coroutine) for coroutine in work]
+        gone = asyncio.create_task(self.listen_for_disconnect(receive))
+        tasks = [gone, *map(asyncio.create_task, (self._stream(send, gone), self._shutdown()))]
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         finally:
@@ -45,10 +45,13 @@ class Events(StreamingResponse):
         for task in done:
             task.result()
 
-    async def _stream(self, send: Send) -> None:
+    async def _stream(self, send: Send, gone: asyncio.Task[None]) -> None:
         async def send_in_time(message: Message) -> None:
             async with asyncio.timeout(SEND_TIMEOUT):
                 await send(message)
+            # The server drops writes to a closed connection, and the rest would count as sent.
+            if gone.done():
+                await asyncio.Future()  # until it is cancelled
 
         try:
             async with aclosing(self._events):

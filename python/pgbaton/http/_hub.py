@@ -6,7 +6,7 @@ import asyncio
 import logging
 import os
 import socket
-from collections import Counter, deque
+from collections import deque
 from collections.abc import Iterator
 
 import psycopg
@@ -28,9 +28,6 @@ CHECK = 10.0
 """Maximum seconds between renewals, which also detect messages that were finished elsewhere."""
 HEARTBEAT_INTERVAL = 2.0
 """Seconds between heartbeats while messages are held. Heartbeats report cancellations."""
-MAX_FREE_RELEASES = 3
-"""How often a sent message is released without using an attempt when its stream closes."""
-MAX_TRACKED = 10_000
 
 
 class Stream:
@@ -69,7 +66,7 @@ class Stream:
 
 
 class Hub(ClaimLoop):
-    """Claims and renews messages for its streams, and releases those that closed streams held."""
+    """Claims and renews messages for its streams, and releases those that it could not send."""
 
     def __init__(self, client: AsyncClient, listener: Listener, caller: str, queue: str) -> None:
         super().__init__(listener, client.extend_leases, CHECK)
@@ -78,7 +75,6 @@ class Hub(ClaimLoop):
         self.worker_id = worker_name(f"{socket.gethostname()} {os.getpid()} {caller}: {queue}")
         self.streams: dict[Stream, None] = {}
         self._to_release: list[ClaimedJob] = []
-        self._sent_before: Counter[int] = Counter()
         self._cancelled: set[int] = set()
         self._beat_at = float("-inf")
         self._task: asyncio.Task[None] | None = None
@@ -98,23 +94,18 @@ class Hub(ClaimLoop):
         return stream
 
     def close(self, stream: Stream) -> None:
-        """Removes the stream now. Its messages are released in the background."""
+        """Removes the stream now. Its unsent messages are released in the background.
+
+        The reader may still be working on a sent one, so that waits for its ack or its lease.
+        """
         if stream not in self.streams:
             return
         del self.streams[stream]
-        waiting = {item.job.id for item in stream.outbox if isinstance(item, Delivery)}
-        for job_id, held in stream.held.items():
-            if job_id in waiting or self._may_release(job_id):
-                self._to_release.append(held.job)
+        unsent = {item.job.id for item in stream.outbox if isinstance(item, Delivery)}
+        self._to_release += [held.job for held in stream.held.values() if held.job.id in unsent]
+        self._cancelled -= stream.held.keys()
         stream.held.clear()
         self._work.set()
-
-    def _may_release(self, job_id: int) -> bool:
-        """Limits free releases: a message that crashes every reader must use up its attempts."""
-        if len(self._sent_before) > MAX_TRACKED:
-            self._sent_before.clear()
-        self._sent_before[job_id] += 1
-        return self._sent_before[job_id] <= MAX_FREE_RELEASES
 
     def find(self, wanted: DeliveryId) -> tuple[Stream, Delivery] | None:
         """The stream that holds the delivery with exactly this id, if any."""
@@ -128,21 +119,17 @@ class Hub(ClaimLoop):
         held = stream.held.get(job_id)
         if held is not None and held.job.lease_token != lease_token:
             return  # it was rejected, and claimed again before the rejection returned
-        self._forget(job_id)
+        self._cancelled.discard(job_id)
         if held is not None:
             del stream.held[job_id]
             self._work.set()
-
-    def _forget(self, job_id: int) -> None:
-        self._sent_before.pop(job_id, None)
-        self._cancelled.discard(job_id)
 
     @property
     def is_idle(self) -> bool:
         return not self.streams and (self._task is None or self._task.done())
 
     async def finish(self) -> None:
-        """Ends all streams and waits until their messages are released."""
+        """Ends all streams and waits until their unsent messages are released."""
         for stream in list(self.streams):
             stream.end()
             self.close(stream)
@@ -218,7 +205,6 @@ class Hub(ClaimLoop):
         if left := [JobReport(job.id, job.lease_token, "released") for job in self._to_release]:
             await self._client.report_and_claim(left)
             del self._to_release[: len(left)]
-            self._cancelled -= {report.job_id for report in left}
 
     async def _renew(self) -> None:
         await self._release()
@@ -231,11 +217,10 @@ class Hub(ClaimLoop):
     def _on_verdict(self, job: ClaimedJob, verdict: str) -> None:
         # The message may have been acknowledged, or its stream closed, during the renewal.
         stream = next((stream for stream in self.streams if job.id in stream.held), None)
+        if stream is None:
+            return
         if verdict == "cancel_requested":
-            if stream is not None:
-                self._cancel(stream, job.id)
-        elif stream is None:
-            self._forget(job.id)
+            self._cancel(stream, job.id)
         else:
             self.ended(stream, job.id, job.lease_token)
 

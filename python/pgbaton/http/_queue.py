@@ -169,11 +169,11 @@ async def finishing(request: Request, wanted: DeliveryId) -> AsyncIterator[int]:
 
 
 async def lease_token_of(client: AsyncClient, queue: str, wanted: DeliveryId) -> int:
-    if wanted.lease_token is not None:
-        return wanted.lease_token
     found = await client.first_deliveries(queue, [wanted.job_id])
     if not found:
         raise HTTPException(404, f"there is no message {wanted} in this queue")
+    if wanted.lease_token is not None:
+        return wanted.lease_token
     if found[0].lease_token is None:
         raise HTTPException(
             409,

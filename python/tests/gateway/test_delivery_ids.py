@@ -9,7 +9,7 @@ from typing import Any
 import psycopg
 import pytest
 from internals import expire_lease
-from serving import Served, messages, until
+from serving import Served, messages
 
 from pgbaton import Client
 
@@ -67,9 +67,10 @@ def test_a_first_delivery_is_acknowledged_at_any_gateway_even_after_its_lease(
 def test_a_released_message_has_a_new_id_for_the_same_attempt(
     gateway: Served, client: Client, fifo: str
 ) -> None:
-    with gateway.listen(f"/{fifo}/api/queue/listen") as stream:
-        old = next(messages(stream))
-    until(lambda: client.get_job(int(old["id"])).state == "retry")
+    old = poll(gateway, fifo)
+    [first] = client.first_deliveries(fifo, [int(old["id"])])
+    assert first.lease_token is not None
+    client.release_jobs([first.job_id], first.lease_token)
     with gateway.listen(f"/{fifo}/api/queue/listen?capacity=1") as stream:
         new = next(event for event in stream if event.name == "message")
         assert (new.id, new.data["attempts"]) == (new.data["id"], 1)
@@ -96,12 +97,14 @@ def test_the_id_of_a_repeated_delivery_names_its_job_in_other_routes(
     assert gateway.post(f"{path}/dlq/{second['id']}/requeue")["newId"]
 
 
-def test_an_id_alone_means_a_message_of_the_queue_in_the_path(
-    gateway: Served, fifo: str, queue: str
+@pytest.mark.parametrize("route", ["ack", "nack"])
+def test_an_id_means_a_message_of_the_queue_in_the_path(
+    gateway: Served, fifo: str, queue: str, route: str
 ) -> None:
-    first = poll(gateway, fifo)
-    assert send(gateway, queue, "ack", first) == 404
-    assert send(gateway, fifo, "ack", first) == 200
+    for ending in ("nack", "ack"):
+        message = poll(gateway, fifo)
+        assert [send(gateway, other, route, message) for other in (queue, "none")] == [404, 404]
+        assert send(gateway, fifo, ending, message) == 200
 
 
 @pytest.mark.parametrize("suffix", ["-", "-x", "-1-1", ".1", f"-{2**63}"])

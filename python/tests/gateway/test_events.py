@@ -74,4 +74,4 @@ def test_streams_work_and_end_in_a_fastapi_application(stop, client, gateway_dsn
                 process.wait(60)
             finally:
                 process.kill()
-    assert client.get_job(job_id).state == JobState.RETRY
+    assert client.get_job(job_id).state == JobState.ACTIVE

@@ -27,10 +27,12 @@ class Queue:
         self.jobs: list[ClaimedJob] = []
         self.cancelled: set[int] = set()
         self.acknowledged: list[int] = []
+        self.released: list[int] = []
         self.breaks = False
 
     async def report_and_claim(self, outcomes, *_, **__):
         if outcomes:
+            self.released += [outcome.job_id for outcome in outcomes]
             for job_id in self.cancelled & {outcome.job_id for outcome in outcomes}:
                 self.acknowledged.append(job_id)
                 if len(self.acknowledged) == 1:
@@ -111,6 +113,21 @@ def test_a_stream_that_opens_while_the_last_one_leaves_is_served() -> None:
         hub.close(second)
         await hub.finish()
         assert hub.is_idle
+
+    asyncio.run(run())
+
+
+def test_a_closed_stream_releases_only_what_it_has_not_sent() -> None:
+    async def run() -> None:
+        queue, listener = Queue(), SlowListener()
+        listener.may_leave.set()
+        hub = hub_of(queue, listener)
+        stream = hub.open(2)
+        stream.give(repeated(7, token=1))
+        stream.give(repeated(8, token=1))
+        assert await got(stream) == 7
+        await hub.finish()
+        assert queue.released == [8]
 
     asyncio.run(run())
 
@@ -199,7 +216,7 @@ def test_a_claim_that_was_lost_before_it_was_sent_is_not_sent() -> None:
 
 @pytest.mark.slow
 def test_a_cancelled_message_whose_stream_ends_ends_no_other_stream() -> None:
-    """The consumer rejected it just before: there is nothing left to acknowledge."""
+    """It was never sent, and its release fails once and is then refused."""
 
     async def run() -> None:
         queue, listener = Queue(), SlowListener()
@@ -207,9 +224,10 @@ def test_a_cancelled_message_whose_stream_ends_ends_no_other_stream() -> None:
         hub = hub_of(queue, listener)
         other, stream = hub.open(1), hub.open(1)
         queue.jobs += [claimed(2), claimed(1)]
-        assert (await got(other), await got(stream)) == (1, 2)
+        assert await got(other) == 1
         queue.cancelled.add(2)
-        assert await got(stream) == 2  # the event that says so
+        while len(stream.outbox) < 2:  # the message, and the event of its cancellation
+            await asyncio.sleep(0.05)
         hub.close(stream)
         hub.ended(other, 1, 1)
         queue.jobs.append(claimed(3))

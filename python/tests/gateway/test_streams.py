@@ -60,7 +60,7 @@ def test_a_stalled_reader_holds_no_more_than_its_capacity(
             # Some may be of the first claim, when its answer came after both had begun.
             until(lambda: client.live_stats(queue)[0].processing == 30)
             assert client.live_stats(queue)[0].pending == 0
-    until(lambda: client.live_stats(queue)[0].processing == 0)
+    until(lambda: client.live_stats(queue)[0].retrying, 10)  # those that it was never sent
 
 
 @pytest.mark.proof
@@ -72,7 +72,7 @@ def test_a_stalled_reader_is_disconnected(
     with socket.create_connection((host, int(port))) as deaf:
         deaf.sendall(f"GET {path}/listen?capacity=20 HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
         until(lambda: client.live_stats(queue)[0].processing == 20)
-        until(lambda: client.live_stats(queue)[0].processing == 0, seconds=90)
+        until(lambda: client.live_stats(queue)[0].retrying, seconds=90)
         deaf.settimeout(30)
         while deaf.recv(1 << 20):
             pass
@@ -117,39 +117,45 @@ def test_one_connection_listens_for_all_streams(server_dsn: str, template: str) 
                 until(lambda: listeners() == 1)  # for a moment two, should it be replaced
 
 
-def test_unacknowledged_messages_are_released_when_the_stream_ends(
-    gateway: Served, client: Client, queue: str, path: str
-) -> None:
-    ids = client.enqueue_batch(queue, range(4))
-    with gateway.listen(f"{path}/listen?capacity=3") as stream:
-        got = [next(messages(stream)) for _ in range(3)]
-        assert [message["attempts"] for message in got] == [1, 1, 1]
-        gateway.post(f"{path}/ack", {"id": got[0]["id"]})
-    until(lambda: client.live_stats(queue)[0].processing == 0)
-    with gateway.listen(f"{path}/listen?capacity=3", headers={"Last-Event-ID": got[2]["id"]}) as s:
-        again = [next(messages(s)) for _ in range(3)]
-    assert [message["id"].partition("-")[0] for message in again] == list(map(str, ids[1:]))
-    assert [message["attempts"] for message in again] == [1, 1, 1]
+def wait_until_closed(gateway: Served, queue: str) -> None:
+    is_open = f'pgbaton_http_streams{{queue="{queue}"}} 1'
+    until(lambda: is_open not in gateway.ask("GET", "/metrics").text)
 
 
-@pytest.mark.slow
-def test_a_message_that_ends_its_streams_costs_attempts_at_last(
-    gateway: Served, client: Client, queue: str, path: str, gateway_dsn: str
+@pytest.mark.parametrize("held", ["key", "limit"])
+def test_a_sent_message_keeps_its_key_or_limit_until_it_is_acknowledged(
+    gateway: Served, client: Client, held: str
 ) -> None:
-    job_id = client.enqueue_job(queue, "poison")
-    for _ in range(3):
-        with gateway.listen(f"{path}/listen") as stream:
-            assert next(messages(stream))["attempts"] == 1
-        until(lambda: client.live_stats(queue)[0].processing == 0)
+    name = f"held{uuid.uuid4().hex[:8]}"
+    client.create_queue(name, policy="fifo" if held == "key" else "standard")
+    if held == "limit":
+        client.set_queue_limits(name, max_running=1)
+    keys = ["order"] * 2 if held == "key" else None
+    client.enqueue_batch(name, ["pay", "ship"], singleton_keys=keys)
+    path = f"/{name}/api/queue"
     with gateway.listen(f"{path}/listen") as stream:
-        assert next(messages(stream))["attempts"] == 1
+        first = next(messages(stream))
+    wait_until_closed(gateway, name)
     with gateway.listen(f"{path}/listen") as stream:
         assert next(stream).name == "ping"
-        assert client.get_job(job_id).state == JobState.ACTIVE
+        gateway.post(f"{path}/ack", {"id": first["id"]})
+        assert next(messages(stream))["value"] == "ship"
+    client.drop_queue(name, force=True)
+
+
+def test_each_delivery_to_a_closed_stream_uses_an_attempt(
+    gateway: Served, client: Client, queue: str, path: str, gateway_dsn: str
+) -> None:
+    job_id = client.enqueue_job(queue, "poison", max_attempts=2)
+    for attempt in (1, 2):
+        with gateway.listen(f"{path}/listen", headers={"Last-Event-ID": str(job_id)}) as stream:
+            assert next(messages(stream))["attempts"] == attempt
+        wait_until_closed(gateway, queue)
+        assert gateway.get(f"{path}/poll")["message"] is None
         with psycopg.connect(gateway_dsn, autocommit=True) as conn:
             expire_lease(conn, job_id)
-        client.claim_job_batch("who takes ended leases back", [queue], ["none of these"])
-        assert next(messages(stream))["attempts"] == 2
+        client.recover_stale_jobs()
+    assert states(client, [job_id]) == [JobState.FAILED]
 
 
 @pytest.mark.slow
@@ -190,8 +196,7 @@ def test_cancellation_is_told_and_acknowledged(
         told = islice((event for event in stream if event.name == "cancel"), 2)
         assert {event.data["id"] for event in told} == {str(acknowledged), str(left)}
         gateway.post(f"{path}/nack", {"id": str(acknowledged)})
-        assert states(client, [acknowledged]) == [JobState.STOPPED]
-    until(lambda: states(client, [left]) == [JobState.STOPPED])
+        assert states(client, [acknowledged, left]) == [JobState.STOPPED, JobState.CANCELLING]
 
 
 def cancel(client: Client, message: dict[str, Any]) -> int:
@@ -201,14 +206,16 @@ def cancel(client: Client, message: dict[str, Any]) -> int:
     return job_id
 
 
-def test_a_message_that_is_cancelled_as_its_stream_ends_is_stopped_at_once(
+def test_a_cancelled_message_is_stopped_by_its_reader_after_the_stream_has_ended(
     gateway: Served, client: Client, queue: str, path: str
 ) -> None:
-    """It would keep its key until the lease ends."""
     client.enqueue_job(queue)
     with gateway.listen(f"{path}/listen") as stream:
         job_id = cancel(client, next(messages(stream)))
-    until(lambda: client.get_job(job_id).state == "stopped", 5)
+    wait_until_closed(gateway, queue)
+    assert client.get_job(job_id).state == "cancelling"
+    gateway.post(f"{path}/nack", {"id": str(job_id)})
+    assert client.get_job(job_id).state == "stopped"
 
 
 def test_a_message_that_is_rejected_as_it_is_cancelled_is_stopped_at_once(
@@ -256,17 +263,20 @@ def test_a_queue_that_is_dropped_ends_its_streams(gateway: Served, client: Clien
 
 
 @pytest.mark.slow
-def test_stopping_the_gateway_gives_everything_back(
-    client: Client, gateway_dsn: str, queue: str, path: str
+def test_messages_of_a_stopped_gateway_are_acknowledged_at_another(
+    gateway: Served, client: Client, gateway_dsn: str, queue: str, path: str
 ) -> None:
     ids = client.enqueue_batch(queue, range(3))
     with serving(gateway_dsn) as other:
         with other.listen(f"{path}/listen") as stream:
-            [next(messages(stream)) for _ in ids]
+            sent = [next(messages(stream)) for _ in ids]
             other.process.terminate()
             assert not list(messages(stream))
         other.process.wait()
-        assert states(client, ids) == [JobState.RETRY] * 3
+    assert states(client, ids) == [JobState.ACTIVE] * 3
+    for message in sent:
+        gateway.post(f"{path}/ack", {"id": message["id"]})
+    assert states(client, ids) == [JobState.COMPLETED] * 3
 
 
 @pytest.mark.slow

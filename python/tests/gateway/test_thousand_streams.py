@@ -49,6 +49,4 @@ def test_a_thousand_streams_are_served(
             reader.close()
 
     asyncio.run(read_all())
-    while client.live_stats(queue)[0].processing:  # until all ends were seen
-        pass
-    assert gateway.get(f"/{queue}/api/queue/stats")["pending"] == 2 * STREAMS
+    assert gateway.get(f"/{queue}/api/queue/stats")["total"] == 2 * STREAMS

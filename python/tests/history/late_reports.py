@@ -105,7 +105,10 @@ class Run:
         self.calls.append(Call(interface, "claim_job_batch", begin, self.now(), args, [row]))
         self.newest[job_id] = delivery = Delivery(interface, queue, job_id, number, proof)
         self.deliveries.append(delivery)
-        if interface == "stream":  # closed by now, so the gateway releases the job at some time
+        if interface == "stream":  # released, so that its next delivery is of the same attempt
+            [first] = self.client.first_deliveries(queue, [job_id])
+            token = str(proof).partition("-")[2] or first.lease_token or 0
+            self.client.release_jobs([job_id], int(token))
             delivery.is_held = False
             args = {"jobs": [job_id], "token": number}
             self.calls.append(Call(interface, "release_jobs", begin, None, args))
