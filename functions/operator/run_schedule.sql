@@ -1,7 +1,8 @@
 -- Enqueues a schedule's job now, even if the schedule is paused, and returns its id. If the queue's policy allows no
--- further job of its key, returns the id of the existing job.
+-- further job of its key, returns the id of the schedule's own job that has the key.
 -- name: the schedule's name.
--- Raises PB009, or 22023 if there is no such schedule or its queue no longer accepts its job.
+-- Raises PB006 (another job has the key), PB009, or 22023 if there is no such schedule or its queue no longer accepts
+-- its job.
 create or replace function pgbaton.run_schedule(name text)
 returns bigint
 language plpgsql volatile security definer
@@ -31,8 +32,14 @@ begin
             hint = 'pgbaton.list_schedules() shows the existing schedules.';
     end if;
     v_schedule.next_run_at := pgbaton._now();  -- for the job only
+    v_schedule.held_run_at := '-infinity';  -- ahead of the runs that wait for the key
     v_schedule := pgbaton._enqueue_scheduled(v_schedule, pgbaton._now());
-    if v_schedule.last_error is not null then
+    if v_schedule.held_run_at is not null then
+        raise exception using
+            errcode = 'PB006',
+            message = format('schedule "%s" cannot run now: another job has its key', v_schedule.name),
+            hint = 'Run it again when that job has finished. pgbaton.get_key() shows the job.';
+    elsif v_schedule.last_error is not null then
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('schedule "%s" cannot run: %s', name, v_schedule.last_error),

@@ -22,6 +22,7 @@ create table pgbaton.schedule (
     declared_at timestamptz,
     expires_in interval,
     has_default_zone boolean not null default false,
+    held_run_at timestamptz,
     constraint schedule_missed_runs_check check (missed_runs in ('coalesce', 'skip', 'all'))
 );
 comment on table pgbaton.schedule is
@@ -49,6 +50,7 @@ comment on column pgbaton.schedule.declared_at is
 'When declare_schedule last confirmed the current definition; null for a schedule of create_schedule.';
 comment on column pgbaton.schedule.expires_in is 'Each job expires this long after its scheduled time; null for never.';
 comment on column pgbaton.schedule.has_default_zone is 'Whether time_zone follows the default of its application.';
+comment on column pgbaton.schedule.held_run_at is 'Equals next_run_at while that run waits for its key.';
 
 -- The schedules of a queue, and those that share a key.
 create index schedule_key_idx on pgbaton.schedule (queue_id, coalesce(singleton_key, ''));

@@ -11,7 +11,7 @@ begin
         return query
         select case
             when v.verdict not in ('replaced', 'requeued') then e.parent_id
-            when w.on_failed = 'wait' then pgbaton._heir_of(e.parent_id)
+            when w.on_failed <> 'supersede' then pgbaton._heir_of(e.parent_id)
             else pgbaton._replacement_of(e.parent_id)
         end, true
         from pgbaton.job_wait as w

@@ -1,7 +1,7 @@
 -- What the state of a parent means for a child with this on_failed setting.
 -- open: the parent has neither finished nor failed.
 -- replaced: the next claim moves the edge to the parent's replacement.
--- requeued: it moves the edge to the parent's copy. Only a child that waits for repairs follows a copy.
+-- requeued: it moves the edge to the parent's copy. A successor does not follow a copy.
 -- settled: the parent completed or was skipped, or the child runs regardless of the outcome.
 -- cancel: the parent did not complete, and the child is to be cancelled.
 -- blocked: the parent did not complete, and the child waits for an operator.
@@ -23,7 +23,7 @@ begin
             return 'settled';
         elsif v_end.resolution = 'replaced' then
             return 'replaced';
-        elsif v_end.resolution = 'requeued' and on_failed = 'wait' then
+        elsif v_end.resolution = 'requeued' and on_failed <> 'supersede' then
             if pgbaton._heir_of(parent_id) <> parent_id then  -- earlier versions did not record the copy
                 return 'requeued';
             end if;

@@ -40,5 +40,8 @@ begin
     perform pgbaton._add_edges(
         (outcomes[ordinal]).job_id, v_parent_ids, request.on_failed, request.run_at, own_ids
     );
+    if request.dedup_id is not null then
+        perform pgbaton._refuse_inherited_cycle(array[(outcomes[ordinal]).job_id]);
+    end if;
 end;
 $$;

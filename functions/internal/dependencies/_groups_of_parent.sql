@@ -30,7 +30,7 @@ begin
         select n.* from pgbaton.job_wait as n where n.child_id = e.child_id and n.level = 0 and n.no = e.no offset 0
     ) as w
     where (w.queue_id = _groups_of_parent.queue_id) is not false and (
-        verdict = 'replaced' or verdict = 'requeued' and w.on_failed = 'wait'
+        verdict = 'replaced' or verdict = 'requeued' and w.on_failed <> 'supersede'
         or w.blocked_at is null and (w.parent_id = e.parent_id or w.on_failed in ('wait', 'cancel'))
     )
     order by e.child_id, e.no

@@ -75,7 +75,7 @@ begin
                 v_budget := v_budget - 1;
                 v_share := v_share - 1;
                 v_verdict := case
-                    when v_outcome = 'replaced' or v_outcome = 'requeued' and v_wait.on_failed = 'wait'
+                    when v_outcome = 'replaced' or v_outcome = 'requeued' and v_wait.on_failed <> 'supersede'
                         then pgbaton._move_edge(v_wait, v_parent.parent_id, v_replacement_id)
                     when v_wait.parent_id = v_parent.parent_id then pgbaton._settle_group(v_wait.child_id, v_wait.no)
                     else pgbaton._block_group(v_wait)

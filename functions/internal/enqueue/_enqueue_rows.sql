@@ -87,6 +87,9 @@ begin
         end if;
     end if;
     perform pgbaton._add_waits(queue.id, v_job_ids, waits, row_nos);
+    if waits is not null and dedup_ids is not null then
+        perform pgbaton._refuse_inherited_cycle(v_job_ids);
+    end if;
     return v_job_ids;
 end;
 $$;

@@ -18,7 +18,7 @@ begin
         select _reclaim_dedup_ids.queue_id, u.dedup_id, 0, pgbaton._now() from unnest(dedup_ids) as u (dedup_id)
         order by u.dedup_id
         on conflict on constraint dedup_pkey do update
-        set job_id = 0, created_at = excluded.created_at
+        set job_id = 0, freed_by = d.job_id, created_at = excluded.created_at
         where d.job_id = v_job_ids[width_bucket(d.job_id, v_job_ids)]  -- binary search
         returning d.dedup_id
     )

@@ -20,7 +20,9 @@ begin
         filter (where s.next_run_at < v_late or s.last_error is not null and s.next_run_at > at))[:5] as findings
     into v_found
     from pgbaton.schedule as s
-    where not s.is_paused and (queue_ids is null or s.queue_id = any (queue_ids));
+    where not s.is_paused and (queue_ids is null or s.queue_id = any (queue_ids))
+        -- _find_skipped_runs reports a run that waits for its key.
+        and (s.held_run_at is distinct from s.next_run_at or s.declared_at < at - interval '2 minutes');
 
     check_name := 'overdue schedules';
     findings := coalesce(v_found.findings, '{}');

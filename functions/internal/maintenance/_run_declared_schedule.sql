@@ -1,5 +1,5 @@
 -- Enqueues the due jobs of a locked schedule, and returns how long the caller should wait before the next call. After a
--- failure the schedule stays due.
+-- failure, or while a run waits for its key, the schedule stays due.
 create or replace function pgbaton._run_declared_schedule(schedule pgbaton.schedule, at timestamptz)
 returns interval
 language plpgsql volatile
@@ -18,7 +18,10 @@ begin
         return interval '5 seconds';
     end if;
     return (
-        select least(greatest(s.next_run_at - at, '0'), '1 minute')
+        select case
+            when s.held_run_at = s.next_run_at then least(greatest((at - s.next_run_at) / 10, '0.5 s'), '5 s')
+            else least(greatest(s.next_run_at - at, '0'), '1 minute')
+        end
         from pgbaton.schedule as s where s.name = schedule.name
     );
 end;

@@ -25,7 +25,7 @@ begin
     is_left := v_from_name is not null and exists (
         select from pgbaton.schedule as s
         where s.queue_id = _run_queue_schedules.queue_id and not s.is_paused and s.next_run_at <= at
-            and s.declared_at is null
+            and s.declared_at is null and s.held_run_at is distinct from s.next_run_at
             and (pgbaton._key_order(pgbaton._schedule_key(s, v_policy)), s.name) < (v_from_key, v_from_name)
     );
     for v_schedule in
@@ -53,7 +53,8 @@ begin
         if not v_result ? 'failed' then
             runs := runs + (v_result ->> 'scheduled')::bigint;
             is_left := is_left or exists (
-                select from pgbaton.schedule as s where s.name = v_schedule.name and s.next_run_at <= at
+                select from pgbaton.schedule as s
+                where s.name = v_schedule.name and s.next_run_at <= at and s.held_run_at is distinct from s.next_run_at
             );
             continue;
         end if;

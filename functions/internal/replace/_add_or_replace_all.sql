@@ -15,6 +15,7 @@ declare
     v_on_duplicates text[];
     v_request pgbaton.enqueue_request;
     v_known_id bigint;
+    v_freed_id bigint;
     v_replaces boolean;
     v_outcome pgbaton.enqueue_outcome;
     v_outcomes pgbaton.enqueue_outcome[];
@@ -31,6 +32,7 @@ begin
         select nullif(d.job_id, 0) into v_known_id from pgbaton.dedup as d
         where d.queue_id = queue.id and d.dedup_id = v_request.dedup_id;
         v_replaces := v_request.on_duplicate is not distinct from 'replace';
+        v_freed_id := null;
         if v_known_id is null then
             null;
         elsif exists (select from pgbaton._other_work(queue.id, v_request.dedup_id, v_request.lane_id, v_replaces)) then
@@ -43,6 +45,7 @@ begin
             v_known_id := null;
         -- A replacement needs even a cancelled job: that, or what it waited for, may still be running.
         elsif not v_replaces and pgbaton._frees_dedup_id(v_known_id) then
+            v_freed_id := v_known_id;
             v_known_id := null;
         end if;
         if v_known_id is not null and v_request.on_duplicate = 'error' then
@@ -60,6 +63,9 @@ begin
             values (queue.id, v_request.dedup_id, v_outcome.job_id, pgbaton._now())
             on conflict on constraint dedup_pkey do update
             set job_id = excluded.job_id, created_at = excluded.created_at;
+            if v_freed_id is not null then
+                perform pgbaton._succeed_jobs(array[v_freed_id], array[v_outcome.job_id]);
+            end if;
         end if;
         v_outcomes := array_append(v_outcomes, v_outcome);
         if v_outcome.outcome = 'enqueued' and v_request.after is not null then

@@ -17,13 +17,9 @@ begin
                 and s.singleton_key = coalesce(_predecessors.singleton_key, '') and s.slot in (-2, 0)
             union
             -- The predecessors that the earlier jobs were themselves waiting for.
-            select e.parent_id
+            select p.id
             from (select known_id as id union select t.lo from unnest(taken) as t) as i
-            cross join lateral (
-                select n.on_failed from pgbaton.job_wait as n where n.child_id = i.id limit 1
-            ) as w
-            cross join lateral (select n.parent_id from pgbaton.job_edge as n where n.child_id = i.id offset 0) as e
-            where w.on_failed = 'supersede'
+            cross join lateral pgbaton._awaited_predecessors(i.id) as p
             offset 0
         ) as c
         where (pgbaton._live_span(c.id)).lo is not null

@@ -53,6 +53,7 @@ begin
             and o.job_type = _is_leftover.job_type and (o.payload = v_enqueued_payload or v_is_other_type)
             and (o.declared_at is null or o.declared_at > v_now - interval '3 minutes' and (
                 v_ran_beside or o.is_paused or o.last_error is not null or o.next_run_at > v_now - interval '5 seconds'
+                or o.held_run_at = o.next_run_at
             ))
     );
 end;

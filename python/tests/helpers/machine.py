@@ -120,7 +120,7 @@ class Job:
     def awaited(self, on_failed: str) -> Job:
         """The job that a child of this one waits for."""
         last = self.latest()
-        return last.copy.awaited(on_failed) if last.copy and on_failed == "wait" else last
+        return last.copy.awaited(on_failed) if last.copy and on_failed != "supersede" else last
 
     def is_new(self) -> bool:
         return self.state in ("pending", "waiting") and not self.was_claimed
@@ -347,7 +347,7 @@ class Model:
                 continue
             seen.add(job.id)
             parents = [p.awaited(job.on_failed) for p in job.after]
-            if any(p is parent for p in parents) and (job.on_failed == "wait" or not is_copy):
+            if any(p is parent for p in parents) and (job.on_failed != "supersede" or not is_copy):
                 return True
             line += parents
             if job.state == "waiting":

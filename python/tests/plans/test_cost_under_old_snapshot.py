@@ -372,6 +372,22 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         ],
         2,
     ),
+    "freed ids": (
+        STANDARD,
+        [
+            "perform pgbaton.enqueue_job('q', dedup_id => 'd' || n)",
+            claim(1),
+            "perform pgbaton.enqueue_job('q', after => array[pgbaton.job_id_of('q', 'd' || n)])",
+            "perform pgbaton.cancel_jobs(job_ids => array[pgbaton.job_id_of('q', 'd' || n)])",
+            "perform pgbaton.enqueue_job('q', dedup_id => 'd' || n)",
+            COMPLETE,
+            claim(1),
+            COMPLETE,
+            claim(1),
+            COMPLETE,
+        ],
+        3,
+    ),
     "tags": (
         f"{STANDARD}; perform pgbaton.enqueue_job('q', tags => array['t' || i], priority => i % 3)"
         " from generate_series(1, 50) as i",

@@ -602,9 +602,9 @@ class OperatorCalls(Caller):
     async def requeue_dead_job(self, job_id: int) -> int:
         """Enqueues a copy of a failed job at the end of its queue and key, and returns the new id.
 
-        The copy takes over the dedup id and the children whose on_failed is wait, and has the
-        same parent_outcomes. The failed job moves to history as requeued, which unblocks its
-        key. To keep the id, position and progress, use retry_job.
+        The copy takes over the dedup id and the children that still wait, and has the same
+        parent_outcomes. The failed job moves to history as requeued, which unblocks its key. To
+        keep the id, position and progress, use retry_job.
 
         Raises UnknownJob (no such job), InvalidState (not failed), DuplicateJob (the policy
         allows no further job of the key, a later job superseded it, or the copy would queue
@@ -789,11 +789,12 @@ class OperatorCalls(Caller):
     async def run_schedule(self, name: str) -> int:
         """Enqueues a schedule's job now, even if the schedule is paused, and returns its id.
 
-        If the queue's policy allows no further job of its key, returns the id of the existing
-        job.
+        If the queue's policy allows no further job of its key, returns the id of the schedule's
+        own job that has the key.
 
-        Raises NotPermitted, or psycopg.errors.InvalidParameterValue if there is no such schedule
-        or its queue no longer accepts its job.
+        Raises DuplicateJob (another job has the key), NotPermitted, or
+        psycopg.errors.InvalidParameterValue if there is no such schedule or its queue no longer
+        accepts its job.
 
         Args:
             name (str): the schedule's name.

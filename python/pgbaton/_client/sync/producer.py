@@ -256,10 +256,11 @@ class ProducerCalls(Caller):
         new job; enqueue_jobs also reports the outcome.
 
         Raises UnknownQueue, UnknownJob (unknown job in after), InvalidState (the queue would
-        ignore the key or tenant), KeyRequired (key required), DuplicateJob, NotPermitted,
-        TooManyLanes (too many lanes), PayloadTooLarge (payload above 16 MB, nested deeper than
-        500 levels or with a number of more than 4,000 digits before the point, or headers above
-        4 kB), psycopg.errors.ArraySubscriptError, psycopg.errors.NullValueNotAllowed or
+        ignore the key or tenant, or a job with after would have to supersede another),
+        KeyRequired (key required), DuplicateJob, NotPermitted, TooManyLanes (too many lanes),
+        PayloadTooLarge (payload above 16 MB, nested deeper than 500 levels or with a number of
+        more than 4,000 digits before the point, or headers above 4 kB),
+        psycopg.errors.ArraySubscriptError, psycopg.errors.NullValueNotAllowed or
         psycopg.errors.InvalidParameterValue.
 
         Args:

@@ -94,3 +94,36 @@ def test_an_older_snapshot_does_not_take_a_completed_job_for_late(db, open_sessi
     late.begin_with_snapshot("repeatable read")
     worker.commit()
     assert late.refusal(ONE, "") == "40001"
+
+
+CLAIM = "select id from pgbaton.claim_job_batch('w', '{q}', batch_size => 9)"
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_a_redo_runs_if_the_cancelled_job_stops_before_it_commits(db, open_session, sound, way):
+    first = db.one(ONE, "")
+    db.rows(CLAIM)
+    db.rows("select pgbaton.cancel_jobs(job_ids => array[%s::bigint])", first)
+    producer = open_session()
+    producer.begin()
+    producer.rows(WAYS[way], "")
+    db.rows("select pgbaton.stop_job(%s)", first)
+    db.rows(CLAIM)
+    producer.commit()
+    assert (db.one("select pgbaton.job_id_of('q', 'd')"),) in db.rows(CLAIM)
+    sound()
+
+
+def test_a_child_that_a_claim_is_blocking_follows_the_new_parent(db, open_session, sound):
+    old = db.one("select pgbaton.job_id_of('q', 'd')")
+    child = db.one("select pgbaton.enqueue_job('q', after => array[%s::bigint])", old)
+    worker = open_session()
+    worker.begin()
+    assert worker.rows(CLAIM) == []
+    producer = db.start(ONE, "").until_blocked(worker)
+    worker.commit()
+    [(parent,)] = producer.rows()
+    assert db.rows(CLAIM) == [(parent,)]
+    db.rows("select pgbaton.complete_job(%s)", parent)
+    assert db.rows(CLAIM) == [(child,)]
+    sound()

@@ -1,7 +1,8 @@
 -- Assigns a dedup id to a job that is about to be added, and returns job_id. If the id is taken, it returns the earlier
 -- job, or raises PB006 if that is other work or on_duplicate is error. Waits for an open transaction that takes the id.
--- Unlike a batch, a single job has its id in advance, so it needs no reservation and no second write.
-create or replace function pgbaton._register_dedup_id(
+-- Unlike a batch, a single job has its id in advance, so an unknown dedup id needs no reservation and no second
+-- write. For a freed one it returns 0, and the caller must assign or release the reservation.
+create or replace function pgbaton._take_dedup_id(
     queue pgbaton.queue, dedup_id text, job_id bigint, on_duplicate text, lane_id integer default null
 )
 returns bigint
@@ -19,12 +20,11 @@ begin
         end if;
         select d.job_id into v_earlier_id
         from pgbaton.dedup as d
-        where d.queue_id = queue.id and d.dedup_id = _register_dedup_id.dedup_id;
+        where d.queue_id = queue.id and d.dedup_id = _take_dedup_id.dedup_id;
         continue when not found;  -- maintenance has just deleted it
         exit when not pgbaton._frees_dedup_id(v_earlier_id);
         if pgbaton._reclaim_dedup_ids(queue.id, array[dedup_id], array[v_earlier_id]) <> '{}' then
-            perform pgbaton._record_dedup_jobs(queue.id, array[dedup_id], array[job_id]);
-            return job_id;
+            return 0;
         end if;
     end loop;
     perform pgbaton._refuse_other_work(queue, dedup_id, lane_id);
