@@ -6,7 +6,7 @@ language plpgsql stable
 as $$
 begin
     if pgbaton._may_monitor(queue_id) then
-        return '{(,)}';
+        return '{(,)}'::int8multirange;
     end if;
     return (
         select coalesce(range_agg(int8range(r.lo, r.hi, '[]')), '{}')
