@@ -57,7 +57,7 @@ PLANTED: dict[str, LiteralString] = {
     " language sql volatile set search_path = pg_catalog, pg_temp as $$ select now() $$",
     "default of a column": "alter table pgbaton.span alter column attempt set default 1",
     "default of a parameter": "create or replace function"
-    " pgbaton.resume_queue(queue text default '') returns void language plpgsql as $$ begin end $$",
+    " pgbaton.resume_queue(queue text default '') returns boolean language sql as 'select true'",
     "not null": "alter table pgbaton.span alter column lane_id drop not null",
     "check": "alter table pgbaton.queue_grant drop constraint queue_grant_action_check",
     "fillfactor": "alter table pgbaton.span set (fillfactor = 80)",
