@@ -56,7 +56,7 @@ begin
         );
         perform pgbaton._recover(
             pgbaton._release_unless_last(
-                array(select s::pgbaton.span from unnest(v_spans) as s where s.state = 'active')
+                array(select s::pgbaton.span from unnest(v_spans) as s where s.state = 'active'), null
             ),
             error_message
         );

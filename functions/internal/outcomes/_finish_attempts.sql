@@ -38,12 +38,13 @@ begin
             end if;
             perform pgbaton._release(spans, run_in);
         when 'interrupted' then
-            v_last := pgbaton._release_unless_last(spans);
+            v_last := pgbaton._release_unless_last(spans, null);
             if v_last is not null then
                 perform pgbaton._fail(v_last, job_ids, messages, false, null, stacks);
             end if;
         when 'abandoned' then
-            foreach v_span in array coalesce(pgbaton._release_unless_last(spans), '{}') loop
+            -- The handler runs on until its process has ended, a moment after this call.
+            foreach v_span in array coalesce(pgbaton._release_unless_last(spans, '1 second'), '{}') loop
                 perform pgbaton._recover(array[v_span], messages[array_position(job_ids, v_span.lo)]);
             end loop;
         when 'unstarted' then

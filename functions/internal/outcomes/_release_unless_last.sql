@@ -1,6 +1,6 @@
--- For the detached spans of attempts that started and were cut short: releases the jobs that have another attempt.
--- Returns the others, each as a span of its own and still detached. The caller must fail them.
-create or replace function pgbaton._release_unless_last(spans pgbaton.span[])
+-- For the detached spans of attempts that started and were cut short: releases the jobs that have another attempt, as
+-- _release does. Returns the others, each as a span of its own and still detached. The caller must fail them.
+create or replace function pgbaton._release_unless_last(spans pgbaton.span[], run_in interval)
 returns pgbaton.span[]
 language plpgsql volatile
 as $$
@@ -18,7 +18,7 @@ begin
         from pgbaton._jobs_of(spans) as j
     ) as p;
     if v_others is not null then
-        perform pgbaton._release(case when v_last is null then spans else v_others end, null);
+        perform pgbaton._release(case when v_last is null then spans else v_others end, run_in);
     end if;
     return v_last;
 end;

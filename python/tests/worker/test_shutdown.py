@@ -137,7 +137,10 @@ def test_jobs_that_outlast_shutdown_are_released_without_an_attempt(
     )
     for job in map(client.get_job, ids):
         assert (job.state, job.attempt, job.error_message) == ("retry", 0, None)
-    assert len(client.claim_job_batch("next", ["mail"])) == 3
+    claimed = []
+    wait_until(
+        lambda: claimed.extend(client.claim_job_batch("next", ["mail"])) or len(claimed) == 3
+    )
 
 
 def test_a_program_has_its_own_signal_handlers_again_after_a_run(dsn: str, client: Client) -> None:
