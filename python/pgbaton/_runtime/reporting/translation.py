@@ -17,6 +17,7 @@ from pgbaton._runtime.outcomes import (
     Outcome,
     Released,
     Unstarted,
+    cleaned,
     unstored,
 )
 from pgbaton.models import ExpiredJob, JobReport, JobState, ReportedJob
@@ -131,5 +132,12 @@ def incident_of_expired(job: ExpiredJob) -> Incident:
 
 
 def failure_instead(outcome: Outcome, error: Exception) -> Failed | None:
-    """The failure to report when the database refuses an outcome's result."""
-    return unstored(str(error)) if isinstance(outcome, Completed) else None
+    """The failure to report when the database refuses an outcome's result or delay."""
+    if isinstance(outcome, Completed):
+        return unstored(str(error))
+    if isinstance(outcome, Released) and not isinstance(outcome, Unstarted):
+        return Failed(cleaned(f"its delay could not be stored: {error}"))
+    if isinstance(outcome, Failed) and (outcome.retry_in is not None or outcome.min_retry_in):
+        message = f"{outcome.message} (its delay could not be stored: {error})"
+        return Failed(cleaned(message), report=outcome.report)
+    return None
