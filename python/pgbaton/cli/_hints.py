@@ -13,10 +13,10 @@ from pgbaton.cli import _actions
 from pgbaton.errors import NO_RIGHTS
 
 NAMED = (
-    "cancel_jobs", "create_fifo_queue", "create_queue", "create_schedule", "delete_jobs",
-    "enqueue_job", "enqueue_jobs", "get_job", "job_dependencies", "list_queues", "list_schedules",
-    "mark_worker_unresponsive", "pause_queue", "reschedule_job", "retry_job",
-    "set_fifo_mode", "set_queue_limits", "set_tenant_mode", "skip_job", "stop_waiting",
+    "blocked_jobs", "cancel_jobs", "create_fifo_queue", "create_queue", "create_schedule",
+    "delete_jobs", "enqueue_job", "enqueue_jobs", "get_job", "get_key", "job_dependencies",
+    "list_queues", "list_schedules", "mark_worker_unresponsive", "pause_queue", "reschedule_job",
+    "retry_job", "set_fifo_mode", "set_queue_limits", "set_tenant_mode", "skip_job", "stop_waiting",
     "update_queue", "why_not_running",
 )  # fmt: skip
 """The functions with a command that the hints of errors name. Calls of others stay as they are."""

@@ -196,7 +196,7 @@ def test_results_are_those_of_psycopg(over: Any, dsn: str, admin: Client) -> Non
             schedule=await client.create_schedule("s", "q", "0 0 * * *"),
             schedules=await client.list_schedules(),
             paused=await client.pause_schedule("s"),
-            none=await client.pause_key("fifo", "k"),
+            none=await client.subscribe("q", "news"),
             dropped=await client.drop_schedule("s"),
             version=await client.version(),
         )

@@ -56,6 +56,7 @@ KEPT_FOR_LONGER = {
 """Retention counts from there: such rows go as much later as the clock was ahead."""
 HARMLESS = {
     ("schedule", "declared_at"),
+    ("schedule", "held_run_at"),
     ("leftover_report", "reported_at"),
     ("leftover_report", "reporting_since"),
     ("leftover_report", "stopped_at"),
