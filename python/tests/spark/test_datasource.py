@@ -268,7 +268,7 @@ def test_missing_options_and_overwrite_mode_are_rejected(
         ('"tags" holds a NUL', "'1' as payload, array(concat('secret', char(0))) as tags"),
         ('"run_at" holds a date or instant outside', "'1' as payload, Y10000 as run_at"),
         ('"payload" holds a date or instant outside', "struct(Y10000 as t) as payload"),
-        ("dedup_id is empty", "'1' as payload, '' as dedup_id"),
+        ("dedup_id is blank", "'1' as payload, '' as dedup_id"),
     ],
 )
 def test_a_bad_row_aborts_the_write_without_leaking_its_value(
