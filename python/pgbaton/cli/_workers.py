@@ -89,7 +89,9 @@ def run(
     reload: Annotated[
         bool, typer.Option("--reload", help="Restart when a Python file changes; for development.")
     ] = False,
-    own_dsn: Annotated[bool, typer.Option("--own-dsn", hidden=True)] = False,
+    own_dsn: Annotated[
+        bool, typer.Option("--own-dsn", help="Use the worker's own DSN, as is the default.")
+    ] = False,
     queue: Annotated[
         list[str] | None,
         typer.Option(metavar="NAME", help="Run only this queue's jobs and schedules; repeatable."),
