@@ -40,7 +40,7 @@ from pgbaton.spark._work.driver.task_pool import TaskPool
 from pgbaton.spark._work.shared.plan import STOP_MARGIN, Plan
 from pgbaton.spark._work.shared.shipping import Pickled
 from pgbaton.spark._work.shared.spec import WorkerSpec, check_option_names
-from pgbaton.spark._work.values.worker import ResultCheck
+from pgbaton.spark._work.values.worker import ResultCheck, Rows
 from pgbaton.spark._workers import require_workers
 
 DEAD_LETTER_ADVICE = "retry or skip each dead letter: `pgbaton job retry`, `pgbaton job skip`"
@@ -53,6 +53,7 @@ class RowHandler:
     function: Callable[..., Any]
     budget: Budget
     check_result: ResultCheck | None
+    rows: Rows | None = None
 
     def __call__(self, job: Any) -> Any:
         return self.function(job)
@@ -254,8 +255,9 @@ def process(
     )
     budget = Budget()
     if isinstance(handler, RowHandler):
-        budget, check = handler.budget, handler.check_result
-        spec = replace(spec, handler=handler.function, is_for_rows=True, check_result=check)
+        budget, rows_of = handler.budget, handler.rows or Rows(handler.check_result)
+        options["job_type"] = ""
+        spec = replace(spec, handler=handler.function, rows=rows_of)
     spec.check(driver_id)
     plan = _plan(spark, spec, driver_id)
     deadline = inf if timeout is None else started + timeout.total_seconds()
@@ -322,7 +324,7 @@ def _plan(spark: SparkSession, spec: WorkerSpec, driver_id: str) -> Plan:
         stop_seconds=spec.shutdown_seconds + STOP_MARGIN,
         lists=tuple(spec.list_subscriptions()),
         capacities=spec.capacities(),
-        is_for_rows=spec.is_for_rows,
+        is_for_rows=spec.rows is not None,
     )
 
 

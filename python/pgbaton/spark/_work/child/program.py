@@ -22,6 +22,7 @@ from pyspark import cloudpickle
 
 from pgbaton._runtime.frames import is_raised_by_us, report_of
 from pgbaton._runtime.handlers.application import post
+from pgbaton._runtime.handlers.hooks import is_asynchronous
 from pgbaton._runtime.jobs.registry import REGISTRY
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.logs.forwarder import LogForwarder
@@ -164,7 +165,7 @@ class Child:
             return _failure("the executors cannot load the handler", error, True)
         self._threads.shutdown_seconds = max(self._threads.shutdown_seconds, spec.shutdown_seconds)
         try:
-            with few_tracebacks() if spec.is_for_rows else nullcontext():
+            with few_tracebacks() if spec.rows else nullcontext():
                 return Exit(self._loop.run(self._work(spec, dsn)))
         except BaseException as error:
             return _failure("a worker failed", error)
@@ -175,6 +176,9 @@ class Child:
         caller = calls.call if spec.has_thread_handler else None
         if caller and not isinstance(handler, Task):
             handler = partial(calls.call_and_await, handler)
+        if spec.rows and spec.on_removed and not is_asynchronous(spec.on_removed):
+            on_removed = partial(calls.call_and_await, spec.on_removed)
+            spec = replace(spec, rows=replace(spec.rows, on_removed=on_removed))
         spec = replace(spec, handler=handler, lifespan=partial(self._lifespan, lifespan))
         worker: Worker = spec.build(
             dsn, self._assignment.worker_id, self._assignment.isolated_jobs, caller
@@ -182,7 +186,7 @@ class Child:
         self._worker = worker
         WorkerInternals(worker).own_process()
         WorkerInternals(worker).hooks.on_outcome.append(self._meter.note)
-        if spec.is_for_rows:
+        if spec.rows:
             worker.around(self._meter.around)
         if self._assignment.accumulators:
             worker.around(self._accumulating)

@@ -210,7 +210,7 @@ class Monitor:
                 f"{earlier:,} dead letter{'s' * (earlier != 1)}",
                 EARLIER_ROWS_ADVICE if self._plan.is_for_rows else EARLIER_ADVICE,
             )
-        if not state.rows and (self._plan.job_types or self._plan.tags):
+        if not (state.rows or self._plan.is_for_rows) and (self._plan.job_types or self._plan.tags):
             self._warn_of_filter()
 
     def _warn_of_filter(self) -> None:

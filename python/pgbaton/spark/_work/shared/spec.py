@@ -20,7 +20,7 @@ from pgbaton._runtime.handlers.hooks import is_asynchronous
 from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.shared.plan import Capacities
 from pgbaton.spark._work.shared.shipping import is_importable
-from pgbaton.spark._work.values.worker import Caller, ResultCheck, SparkWorker
+from pgbaton.spark._work.values.worker import REMOVED, Caller, Rows, SparkWorker
 from pgbaton.tasks import Task, copy_of
 from pgbaton.worker import Worker
 
@@ -47,14 +47,17 @@ class WorkerSpec:
     handler_options: Mapping[str, Any]
     worker_options: Mapping[str, Any]
     stop_after_failures: int | None = None
-    is_for_rows: bool = False
-    check_result: ResultCheck | None = None
+    rows: Rows | None = None
+
+    @property
+    def on_removed(self) -> Callable[..., Any] | None:
+        return self.rows.on_removed if self.rows else None
 
     @property
     def job_types(self) -> tuple[str, ...] | None:
         """None stands for all."""
         if (job_type := self.handler_options["job_type"]) is not None:
-            return (job_type,)
+            return (job_type,) if self.on_removed is None else (job_type, REMOVED)
         if isinstance(self.handler, Task):
             return (self.handler.name, *self.handler.aliases)
         return None
@@ -96,11 +99,13 @@ class WorkerSpec:
     def check(self, worker_id: str) -> None:
         """Raises what every task, or every attempt, would raise."""
         WorkerInternals(self.build("", worker_id)).check()
-        if not isinstance(self.handler, Task) and (why := _refusal(self.handler, None)):
-            raise TypeError(
-                f"handler cannot be called with {'a list of jobs' if self.is_batch else 'a job'}"
-                f" ({why}): give it one parameter. What lifespan yields is in job.state"
-            )
+        for name, handler in {"handler": self.handler, "on_removed": self.on_removed}.items():
+            is_function = not isinstance(handler, Task)
+            if handler is not None and is_function and (why := _refusal(handler, None)):
+                raise TypeError(
+                    f"{name} cannot be called with {'a list of jobs' if self.is_batch else 'a job'}"
+                    f" ({why}): give it one parameter. What lifespan yields is in job.state"
+                )
         if self.lifespan is not None:
             if why := _refusal(self.lifespan):
                 raise TypeError(f"lifespan cannot be called ({why}): {LIFESPAN_ADVICE}")
@@ -121,7 +126,7 @@ class WorkerSpec:
             worker_id=worker_id,
             payload_type=self.payload_type,
             task_caller=task_caller,
-            check_result=self.check_result,
+            rows=self.rows,
             **options,
         )
         if isinstance(self.handler, Task):
@@ -130,6 +135,8 @@ class WorkerSpec:
             register = worker.batch_handler if self.is_batch else worker.handler
             for queue in self.queues:
                 register(queue, **handler_options)(self.handler)
+                if self.on_removed is not None:
+                    register(queue, **handler_options | {"job_type": REMOVED})(self.on_removed)
         if self.lifespan is not None:
             worker.lifespan(self.lifespan)
         return worker

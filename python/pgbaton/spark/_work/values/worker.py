@@ -14,6 +14,7 @@ from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.handlers.coding import Coding, refuse_result, set_payload
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import NOT_AWAITED, Fail, Retry
+from pgbaton._serde.json_text import JsonText
 from pgbaton._util.text import quoted
 from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.values.payloads import DecimalLoader, Mismatch, typed
@@ -25,6 +26,17 @@ Caller = Callable[[Callable[[Any], Any], Any], Any]
 """Calls a plain handler with its job."""
 ResultCheck = Callable[[str | None], str | None]
 """Says what is wrong with the JSON text of a result, which then fails its attempt."""
+REMOVED = "removed"
+"""The job type of a row that has left its table."""
+
+
+@dataclass(frozen=True)
+class Rows:
+    """What `map_rows` adds to a worker. Its jobs always store a result, if only null."""
+
+    check_result: ResultCheck | None = None
+    on_removed: Callable[..., Any] | None = None
+    removed_type: DataType | None = None
 
 
 class SparkWorker(Worker):
@@ -36,13 +48,13 @@ class SparkWorker(Worker):
         *,
         payload_type: DataType | None = None,
         task_caller: Caller | None = None,
-        check_result: ResultCheck | None = None,
+        rows: Rows | None = None,
         **options: Any,
     ) -> None:
         super().__init__(dsn, **options)
         internals = WorkerInternals(self)
         internals.customize(
-            lambda own: SparkCoding(own.encode, own.decode, payload_type, check_result),
+            lambda own: SparkCoding(own.encode, own.decode, payload_type, rows),
             partial(_function_of, task_caller),
             keep_retry_stacks=True,
             jsonb_loader=internals.settings.jsonb_loader if payload_type is None else DecimalLoader,
@@ -61,7 +73,7 @@ class SparkCoding(Coding):
     """The user's `decode` gets the typed payload, and `encode` the handler's own result."""
 
     payload_type: DataType | None
-    check_result: ResultCheck | None = None
+    rows: Rows | None = None
 
     @property
     def is_needed(self) -> bool:
@@ -69,18 +81,21 @@ class SparkCoding(Coding):
 
     def result(self, job: RunningJob, result: Any) -> Any:
         text = None if result is None else self._text(result)
-        if self.check_result is not None and (fault := self.check_result(text)):
+        if self.rows is None:
+            return text
+        check = None if job.job_type == REMOVED else self.rows.check_result
+        if check is not None and (fault := check(text)):
             raise Retry(fault)
-        return text
+        return text or JsonText("null")
 
     def list_results(self, returned: object, ids: Collection[int]) -> object:
         try:
             returned = frame_as_dict(returned, ids)
-            if self.check_result is not None and isinstance(returned, Mapping):
+            if self.rows is not None and isinstance(returned, Mapping):
                 _check_keys(returned, ids)
         except Exception as error:
             refuse_result(error)
-        if self.check_result is not None and isinstance(returned, Mapping | None):
+        if self.rows is not None and isinstance(returned, Mapping | None):
             return {**dict.fromkeys(ids), **(returned or {})}  # so that each job is checked
         return returned
 
@@ -94,9 +109,11 @@ class SparkCoding(Coding):
             refuse_result(error)
 
     def _decoded(self, job: RunningJob) -> Any:
-        if self.payload_type is not None:
+        if (kind := self.payload_type) is not None:
+            if self.rows is not None and job.job_type == REMOVED:
+                kind = self.rows.removed_type or kind
             try:
-                set_payload(job, typed(job.payload, self.payload_type, "payload"))
+                set_payload(job, typed(job.payload, kind, "payload"))
             except Mismatch as error:
                 raise Fail(f"{error}: correct payload_schema, and retry the job") from None
         return super()._decoded(job)
