@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import dataclasses
-import logging
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from pyspark.errors import AnalysisException
@@ -16,8 +14,6 @@ from pyspark.sql.types import (
     BooleanType,
     DataType,
     DayTimeIntervalType,
-    DoubleType,
-    FloatType,
     IntegralType,
     MapType,
     NullType,
@@ -30,12 +26,13 @@ from pyspark.sql.types import (
 
 from pgbaton import _tenants
 from pgbaton._serde.arguments import argument, instant
-from pgbaton._util.safe_log import SafeLog
 from pgbaton._util.text import quoted
-from pgbaton.spark._compat import split_sort_order
+from pgbaton.spark._input_order import input_order
+from pgbaton.spark._order import OrderCheck, SortKey
+from pgbaton.spark._row_errors import refusal
+from pgbaton.spark._texts import as_text, is_blank, joined
 
 type ColumnOrName = Column | str
-log = SafeLog(logging.getLogger("pgbaton.spark"))
 
 # Types that Spark formats the same way as a map key and as a value.
 KEYS_OF_JSON = (StringType, NumericType, BooleanType)
@@ -46,13 +43,11 @@ ROW = "__pgbaton_row"
 TIE = "__pgbaton_tie"
 PREFIX = "__pgbaton_"
 ORDER = PREFIX + "order_"
-# By whether it ascends, and whether nulls come first.
-SORT_ORDERS = {
-    (True, True): F.asc_nulls_first,
-    (True, False): F.asc_nulls_last,
-    (False, True): F.desc_nulls_first,
-    (False, False): F.desc_nulls_last,
-}
+KEY = PREFIX + "singleton_key"
+NULL_ID = (
+    "the id is null in a row, so a repeated call would not know that row: fill in the columns of"
+    " id or dedup, or filter such rows out"
+)
 JSON_OPTIONS = {
     "ignoreNullFields": "false",
     "timeZone": "UTC",
@@ -78,13 +73,6 @@ class Wanted:
     tenant: ColumnOrName | None = None
     expires_at: datetime | ColumnOrName | None = None
     expires_in: timedelta | ColumnOrName | None = None
-    _warnings: set[str] = dataclasses.field(default_factory=set)
-
-    def warn_once(self, message: str) -> None:
-        """Once for all batches of a stream."""
-        if message not in self._warnings:
-            self._warnings.add(message)
-            log.warning("pgbaton: %s", message)
 
 
 @dataclass(frozen=True)
@@ -94,6 +82,7 @@ class JobRows:
     frame: DataFrame
     names: list[str]
     order: list[Column]  # total within a partition
+    check: OrderCheck | None = None  # still to be applied to the frame
 
     def column(self, name: str) -> Column:
         return F.col(PREFIX + name)
@@ -102,32 +91,45 @@ class JobRows:
         return [self.column(name).alias(name) for name in self.names]
 
 
-def job_rows(df: DataFrame, wanted: Wanted, extra: Sequence[Column] = ()) -> JobRows:
+def job_rows(
+    df: DataFrame, wanted: Wanted, extra: Sequence[Column] = (), *, defers_check: bool = False
+) -> JobRows:
     """Evaluates each of the caller's expressions once, before rows are partitioned and sorted.
 
     Afterwards, a window function would sort them again, a random key would change, and a row would
     no longer know its file or its partition. The frame also gets the `extra` columns.
+
+    An action on the frame fails with a `refusal` for a row that has no id or no place in its key.
+    Some checks of the order need a shuffle, which a caller that has its own can save with
+    `defers_check`.
     """
     columns = _columns(df, wanted)
+    names = list(columns)
     computed = [*extra, *(column.alias(PREFIX + name) for name, column in columns.items())]
     position = F.monotonically_increasing_id()
     if wanted.key is None:
         if wanted.order_by is not None:
             raise ValueError("order_by needs a key: only jobs of one key have an order")
-        return JobRows(df.select(*computed).withColumn(ROW, position), list(columns), [F.col(ROW)])
-    order = [F.col(PREFIX + "singleton_key")]
+        return JobRows(df.select(*computed).withColumn(ROW, position), names, [F.col(ROW)])
+    is_checked = TIE in df.columns  # the frame of earlier JobRows, to be sorted by their order
+    keys = []
     for number, column in enumerate(_order(df, wanted.order_by)):
-        value, is_ascending, has_nulls_first = split_sort_order(column)
-        name = f"{ORDER}{number}"
-        try:
-            computed.append(existing(df, value).alias(name))
-        except ValueError:  # a sort, unlike a select, still sees a column that was dropped
-            order.append(column)
-            continue
-        order.append(SORT_ORDERS[is_ascending, has_nulls_first](name))
+        key = SortKey.of(column, f"{ORDER}{number}", lambda c: _type_of(df, existing(df, c)))
+        computed.append((key.value if is_checked else key.placed_value()).alias(key.name))
+        keys.append(key)
+    of_input = [] if is_checked else input_order(df)
+    places = {f"{PREFIX}place_{number}": place for number, place in enumerate(of_input or [])}
     # TIE orders the rows that a generator such as explode makes of one row.
-    frame = df.withColumn(ROW, position).select(ROW, *computed).withColumn(TIE, position)
-    return JobRows(frame, list(columns), [*order, F.col(ROW), F.col(TIE)])
+    frame = df.withColumns({**places, ROW: position})
+    frame = frame.select(ROW, *places, *computed).withColumn(TIE, position)
+    order = [F.col(KEY), *(key.sort_order() for key in keys), *map(F.col, [*places, ROW, TIE])]
+    jobs = JobRows(frame, names, order)
+    if is_checked or (of_input is not None and not any(key.is_text for key in keys)):
+        return jobs
+    check = OrderCheck(KEY, keys, [PREFIX + name for name in names], order, of_input is None)
+    if defers_check:
+        return replace(jobs, check=check)
+    return replace(jobs, frame=check.applied(frame, KEY))
 
 
 def _columns(df: DataFrame, wanted: Wanted) -> dict[str, Column]:
@@ -150,8 +152,7 @@ def _columns(df: DataFrame, wanted: Wanted) -> dict[str, Column]:
         columns["dedup_id"] = _dedup_id(_texts(df, wanted, "dedup"))
     columns |= _waits(df, wanted.after, wanted.on_failed) | _deadlines(df, wanted)
     if wanted.key is not None:
-        # Drops any collation once, instead of in each comparison of the sort.
-        columns["singleton_key"] = _joined(_texts(df, wanted, "key")).cast("binary").cast("string")
+        columns["singleton_key"] = joined(_texts(df, wanted, "key"))
     return columns
 
 
@@ -162,34 +163,14 @@ def _texts(df: DataFrame, wanted: Wanted, name: str) -> list[Column]:
     columns = [_typed(df, name, column, None) for column in listed]
     if not columns:
         raise ValueError(f"{name} is an empty list: pass at least one column")
-    for column in df.select(*columns).schema:
-        # Not converted: a different text would separate these jobs from earlier ones of their key.
-        if isinstance(column.dataType, DoubleType | FloatType):
-            wanted.warn_once(
-                f'{name} column "{column.name}" is a {column.dataType.simpleString()}, so 12345678'
-                ' becomes "1.2345678E7", and large ids may collide. pandas makes doubles of'
-                " integers if one is missing. Cast the column to bigint, or to string to keep"
-                " this text."
-            )
-    return [column.cast("string") for column in columns]
-
-
-def _joined(texts: list[Column]) -> Column:
-    """One text as it is, or a JSON array of several."""
-    return texts[0] if len(texts) == 1 else F.to_json(F.array(*texts))
+    fields = df.select(*columns).schema
+    return [as_text(column, field, name) for column, field in zip(columns, fields, strict=True)]
 
 
 def _dedup_id(texts: list[Column]) -> Column:
-    """Null if a part is null, and blank if all are: rows that lack their id are no duplicates."""
-    if len(texts) == 1:
-        return texts[0]
-    whole = F.concat(*texts)
-    return F.when(is_blank(whole), F.lit("")).when(whole.isNotNull(), _joined(texts))
-
-
-def is_blank(text: Column) -> Column:
-    """Whether a queue refuses it as a deduplication id for having only white space."""
-    return text.cast("binary").cast("string").rlike(r"\A\p{IsWhite_Space}*\z")
+    """Blank if all parts are, so that the database refuses it."""
+    whole = F.coalesce(F.concat(*texts), refusal(NULL_ID))
+    return whole if len(texts) == 1 else F.when(is_blank(whole), "").otherwise(joined(texts))
 
 
 def _waits(
@@ -314,7 +295,7 @@ def _with_tenant(df: DataFrame, wanted: Wanted, tags: Column | None) -> Column:
     if not isinstance(wanted.tenant, str | Column):
         raise ValueError(f"tenant is {quoted(wanted.tenant)}: pass one Column or its name")
     [name] = _texts(df, wanted, "tenant")
-    tag = F.concat(F.lit(_tenants.PREFIX), name.cast("binary").cast("string"))  # without collation
+    tag = F.concat(F.lit(_tenants.PREFIX), name)
     own = F.array_compact(F.array(tag))
     return own if tags is None else F.concat(tags.cast("array<string>"), own)
 
@@ -341,10 +322,7 @@ def _order(df: DataFrame, order_by: ColumnOrName | Sequence[ColumnOrName] | None
     if order_by is None:
         return []
     given = [order_by] if isinstance(order_by, str | Column) else order_by
-    columns = [_column(df, column) for column in given]
-    if columns:
-        _or_no_such_column(df, lambda: df.sort(*columns))
-    return columns
+    return [_column(df, column) for column in given]
 
 
 def existing(df: DataFrame, column: ColumnOrName) -> Column:

@@ -131,7 +131,7 @@ def test_every_sort_order_is_kept(spark, dsn, drain):
     df = spark.range(0, 4, 1, 2).selectExpr("nullif(id, 1) as x", "spark_partition_id() as p")
     for order, expected in (
         (F.desc_nulls_first("x"), [None, 3, 2, 0]),
-        ([F.spark_partition_id().desc(), F.desc("x")], [3, 2, 0, None]),
+        ([F.spark_partition_id().desc(), F.desc_nulls_last("x")], [3, 2, 0, None]),
         (-F.monotonically_increasing_id(), [3, 2, None, 0]),
     ):
         enqueue(df, dsn, "orders", key=F.lit("k"), order_by=order, partitions=2)

@@ -8,7 +8,6 @@ import pytest
 
 from pgbaton import Client, Worker
 from pgbaton import spark as queue
-from pgbaton.spark._rows import Wanted, job_rows
 
 VALUES = {
     "12345678901234567890.000000000000000001bd": Decimal("12345678901234567890.000000000000000001"),
@@ -94,13 +93,16 @@ def test_names_match_in_any_case_and_a_misfit_names_its_job(spark, dsn, queues):
         queue.wait(spark, dsn, run, result_schema={"n": int})
 
 
-def test_a_dedup_id_of_several_columns(spark, dsn, queues):
-    rows = spark.sql("values (1, 23), (12, 3), (1, 23), (1, null), (1, null)")
+def test_a_dedup_id_of_several_columns(spark, dsn, conn, queues):
+    rows = spark.sql("values (1, 23), (12, 3), (1, 23)")
     write = queue.foreach_batch("mail", dsn, "s", dedup=rows.columns, partitions=1)
     run = write(rows, 7)
-    assert (run.run_id, run.inserted, run.deduped) == ("s:7", 4, 1)
+    assert (run.run_id, run.inserted, run.deduped) == ("s:7", 2, 1)
     found = queue.outcomes(spark, dsn, run, partitions=1).collect()
-    assert {row["dedup_id"] for row in found} == {'["1","23"]', '["12","3"]', None}
+    assert {row["dedup_id"] for row in found} == {'["1","23"]', '["12","3"]'}
+    with pytest.raises(ValueError, match="the id is null"):
+        write(spark.sql("values (4, 5), (1, null)"), 8)
+    assert conn.execute("select count(*) from pgbaton.jobs").fetchone() == (2,)
     with pytest.raises(ValueError, match="dedup is an empty list"):
         queue.enqueue(rows, dsn, "mail", dedup=[])
 
@@ -120,14 +122,3 @@ def test_a_cancelled_row_is_sent_again_only_once_it_has_changed(spark, dsn, queu
     with Client(dsn) as client:
         client.cancel_jobs(job_ids=[client.job_id_of("mail", "17")])
     assert [send(50_000), send(500), send(500)] == [0, 1, 0]
-
-
-def test_keys_and_ids_of_floating_point_are_warned_of_once(spark, caplog):
-    rows = spark.sql("select 1 as n, 12345678d as customer, 1f as event")
-    wanted = Wanted(key=["n", "customer"], dedup="event")
-    job_rows(rows, wanted)
-    job_rows(rows, wanted)
-    assert [r.message.partition(",")[0] for r in caplog.records if r.name == "pgbaton.spark"] == [
-        'pgbaton: dedup column "event" is a float',
-        'pgbaton: key column "customer" is a double',
-    ]

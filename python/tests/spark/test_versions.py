@@ -192,12 +192,6 @@ def test_order_by_sees_the_rows_before_the_shuffle(spark, dsn, drain, method, tm
     assert [payload["n"] for _, payload, _ in drain("orders")] == [4, 3, 5, 1, 2, 0]
 
 
-def test_order_by_may_use_a_column_that_was_dropped(spark, dsn, drain):
-    df = spark.range(0, 3, 1, 1).selectExpr("id as n", "-id as at").drop("at")
-    queue.enqueue(df, dsn, "orders", key=F.lit("k"), order_by=F.col("at"), method="datasource")
-    assert [payload["n"] for _, payload, _ in drain("orders")] == [2, 1, 0]
-
-
 def test_a_constant_key_in_many_chunks(spark, dsn, drain, monkeypatch):
     """Spark drops a constant from the grouping, so the chunks of a part may change tasks."""
     monkeypatch.setattr(packing, "CHUNK_BITS", 1)
