@@ -8,8 +8,6 @@ declare
     v_lane record;
     v_old_lanes integer[];
     v_new_lanes integer[];
-    v_ready_lanes integer[];
-    v_moved pgbaton.span[];
 begin
     for v_lane in
         select l.id, l.job_type, l.tags from pgbaton.lane as l
@@ -20,31 +18,6 @@ begin
         v_old_lanes := v_old_lanes || v_lane.id;
         v_new_lanes := v_new_lanes || pgbaton._lane_id(queue, priority, v_lane.job_type, v_lane.tags);
     end loop;
-    update pgbaton.job as j
-    set lane_id = v_new_lanes[width_bucket(j.lane_id, v_old_lanes)]
-    where j.id = any (array(select generate_series(s.lo, s.hi) from unnest(spans) as s));
-    v_moved := array(
-        select pgbaton._make_span(
-            lo => s.lo, hi => s.hi, lane_position => s.position, key_position => s.key_position,
-            lease_token => s.lease_token, lease_until => s.lease_until, claimed_at => s.claimed_at,
-            started_at => s.started_at, run_at => s.run_at, changed_at => s.changed_at, day => s.day,
-            queue_id => s.queue_id, lane_id => v_new_lanes[width_bucket(s.lane_id, v_old_lanes)], state => s.state,
-            attempt => s.attempt, extra_attempts => s.extra_attempts, slot => s.slot, ready => s.ready,
-            singleton_key => s.singleton_key, held_key => s.held_key, worker_id => s.worker_id, policy => s.policy
-        )
-        from unnest(spans) as s
-    );
-    perform pgbaton._insert_spans(v_moved);
-    with rewound as (
-        -- Their positions may be below the new lane's watermark.
-        insert into pgbaton.rewind (lane_id, position)
-        select p.lane_id, min(p.position) from unnest(v_moved) as p where p.ready group by p.lane_id
-        returning lane_id
-    )
-    select array_agg(r.lane_id) into v_ready_lanes from rewound as r;
-    if v_ready_lanes is not null then
-        -- A worker that polled while the spans were locked found nothing, and may be idle now.
-        perform pgbaton._wake_lanes(v_ready_lanes, jobs => pgbaton._count_jobs(spans));
-    end if;
+    perform pgbaton._change_lanes(spans, v_old_lanes, v_new_lanes);
 end;
 $$;
