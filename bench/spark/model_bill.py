@@ -33,7 +33,7 @@ from pgbaton import Client, _assemble
 from pgbaton.demo._java import java_for_spark
 from pgbaton.embedded import temporary_server
 from pgbaton.spark import TooManyFailures
-from pgbaton.spark._work.driver.probes import Probes
+from pgbaton.spark._work.driver.early_stop import EarlyStop
 
 TASKS = 2
 
@@ -100,7 +100,7 @@ def recipe(dsn: str) -> Any:
     page = (_assemble.source_root() / "docs" / "spark-models.md").read_text("utf-8")
     code = re.findall(r"```python\n(.*?)rated = ", page, re.DOTALL)[0]
     names = {"dsn": dsn}
-    exec(code.replace("minutes=15", "minutes=1"), names)  # noqa: S102
+    exec(code, names)  # noqa: S102
     return names["rate"]
 
 
@@ -112,7 +112,8 @@ def measure(spark: SparkSession, dsn: str, name: str, rows: int) -> str:
     reviews = spark.range(rows).selectExpr("id as review_id", f"concat('{name} ', id) as text")
     end = "stopped early"
     with suppress(TooManyFailures):
-        rated, has_stopped = recipe(dsn)(reviews, name, tasks=TASKS), False
+        rated = recipe(dsn)(reviews, name, tasks=TASKS, horizon=timedelta(minutes=1))
+        has_stopped = False
     if not has_stopped:
         end = "cap" if account.paid == 2 * rows else "stall"
         end = end if rated.where("state not in ('completed', 'failed')").count() else "done"
@@ -149,7 +150,7 @@ def main() -> None:
         java_for_spark(),
         builder.getOrCreate() as spark,
         temporary_server(settings={"max_connections": "300"}) as server,
-        patch.object(Probes, "_seconds_before", return_value=0.0),
+        patch.object(EarlyStop, "_seconds_before", return_value=0.0),
         ThreadPoolExecutor(cells) as threads,
     ):
         dsn = fresh_database(server)

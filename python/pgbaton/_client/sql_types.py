@@ -290,6 +290,7 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "events_count": "integer",
         "error_message": "text",
     },
+    "retry_first": {"queue": "text", "job_ids": "bigint[]"},
     "run_maintenance": {"once_a_minute": "boolean"},
     "scheduled_jobs": {"queue": "text", "singleton_key": "text"},
     "start_jobs": {"job_ids": "bigint[]", "lease_token": "bigint"},

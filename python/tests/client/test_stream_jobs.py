@@ -419,6 +419,7 @@ def test_jobs_that_the_client_takes_back_are_seen_at_once(
 
 ENDS_NO_RUNNING_JOB = {
     "adopt_max_attempts",
+    "retry_first",
     "isolate_jobs",
     "isolated_jobs",
     "failed_attempts",

@@ -124,7 +124,7 @@ LISTS = {
         "purge_dead_jobs": "purge_dead_jobs(<queue>)",
         "delete_jobs": "delete_jobs(job_ids => <ids>)",
         "list_blocked_keys": "list_blocked_keys(<ids>)",
-        "spark_retry_first": "spark_retry_first(<queue>, <ids>)",
+        "retry_first": "retry_first(<queue>, <ids>)",
         "spark_take_up": "spark_take_up(<queue>, <ids>, 'map_rows:0123456789abcdef'), pgbaton.spark_set_aside(<queue>)",
         "find_jobs": "find_jobs(jsonb_build_object('ids', <ids>), max_rows => <size>)",
         "act_on_jobs requeue": ACT % ("requeue", ""),

@@ -526,6 +526,7 @@ NOT_COUNTED = {
     "scheduled_jobs": "a few times a minute",
     "report_leftovers": "a few times a minute",
     "report_crash": "once for each crash",
+    "retry_first": "once for each sample of a failing call",
     "isolate_jobs": "once for each crash",
     "adopt_max_attempts": "locks what a key batch locks, and updates a job once",
     "first_deliveries": "reads the rows that job_statuses reads",

@@ -27,7 +27,7 @@ WAITING = {
     "job_deadlines": "select pgbaton.job_deadlines(%(ids)s)",
     "job_statuses": "select pgbaton.job_statuses(%(ids)s)",
     "list_blocked_keys": "select pgbaton.list_blocked_keys(%(ids)s)",
-    "spark_retry_first": "select pgbaton.spark_retry_first(%(queue)s, %(ids)s)",
+    "retry_first": "select pgbaton.retry_first(%(queue)s, %(ids)s)",
     "spark_take_up": "select pgbaton.spark_take_up(%(queue)s, %(ids)s, 'map_rows:0123456789abcdef')",  # noqa: E501
     "report_leftovers": (
         "select pgbaton.report_leftovers('w', 'f', %(ids)s, array_fill('no'::text, array[%(jobs)s]), 'k')"  # noqa: E501

@@ -39,6 +39,7 @@ CALLS = {
     "mark_worker_unresponsive": "select pgbaton.mark_worker_unresponsive('theirs')",
     "report_crash": "select pgbaton.report_crash('{theirs}', 'no')",
     "adopt_max_attempts": "select pgbaton.adopt_max_attempts(array[%(job)s], %(token)s, 9)",
+    "retry_first": "select unnest(pgbaton.retry_first('mine', array[%(job)s::bigint]))",
     "isolate_jobs": "select pgbaton.isolate_jobs(array[%(job)s], %(token)s)",
     "isolated_jobs": "select * from pgbaton.isolated_jobs(%(token)s)",
     "job_statuses": "select * from pgbaton.job_statuses(array[%(job)s])",

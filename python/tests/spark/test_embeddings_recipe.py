@@ -55,7 +55,7 @@ def test_a_table_and_a_stream_pay_once_for_each_text(spark, dsn, api, tmp_path):
     code = PAGE.replace("/data/", f"{tmp_path}/")
     table, stream = re.findall(r"```python\n(.*?)```", code, re.DOTALL)
     with Client(dsn) as client:
-        client.create_queue("vectors-v1", max_attempts=10, retry_delay=timedelta(milliseconds=10))
+        client.create_queue("vectors", max_attempts=10, retry_delay=timedelta(milliseconds=10))
     texts = ["", "a\0", *("x" * length for length in range(2, 150))]
     documents = spark.createDataFrame(list(enumerate(texts)), SCHEMA)
     names = {"dsn": dsn, "documents": documents}

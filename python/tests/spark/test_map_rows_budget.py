@@ -13,7 +13,7 @@ from pgbaton.spark import TooManyFailures, _progress, map_rows
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._map import map_rows as module
 from pgbaton.spark._map.lists import shortfall
-from pgbaton.spark._work.driver import probes
+from pgbaton.spark._work.driver import early_stop
 
 QUICK = timedelta(milliseconds=10)
 
@@ -51,7 +51,7 @@ def bill(spark, dsn, tmp_path):
 @pytest.fixture
 def quick_retries(client, monkeypatch):  # noqa: F811
     client.create_queue("api", max_attempts=10, retry_delay=QUICK, retry_backoff=False)
-    monkeypatch.setattr(probes, "LONGEST_STRETCH", 0.0)
+    monkeypatch.setattr(early_stop, "LONGEST_STRETCH", 0.0)
 
 
 def states(rows):
@@ -146,14 +146,14 @@ def test_a_handler_that_never_succeeds_is_cheap(bill, client, caplog, handler, o
     assert "retry_failed=True" in str(raised.value)
     assert 50 <= raised.value.processed.failed < 200
     assert len(bill.calls()) < 2000
-    assert "most rows wait while a sample of 50 is retried" in caplog.text
+    assert "most jobs wait while a sample of 50 is retried" in caplog.text
 
 
 @pytest.mark.proof
 @pytest.mark.parametrize("trouble", ["bad rows", "first attempts", "outage"])
 def test_a_bad_start_does_not_end_the_call(bill, client, monkeypatch, trouble):  # noqa: F811
     client.create_queue("api", max_attempts=4)
-    monkeypatch.setattr(probes, "LONGEST_STRETCH", 0.0)
+    monkeypatch.setattr(early_stop, "LONGEST_STRETCH", 0.0)
     log = bill.log
 
     def ask(job):
@@ -169,15 +169,6 @@ def test_a_bad_start_does_not_end_the_call(bill, client, monkeypatch, trouble): 
 
 
 @pytest.mark.proof
-def test_a_handler_that_snoozes_for_each_error_is_cheap_too(bill, caplog):
-    limits = {"rules": {KeyError: Snooze(QUICK)}, "stall_timeout": timedelta(seconds=45)}
-    rows = bill.map(3000, HOPELESS["misreads"], **limits)
-    assert len(bill.calls()) < 2000
-    assert "most rows wait" in caplog.text
-    assert "KeyError: 'choices'" in rows.first().error
-
-
-@pytest.mark.proof
 def test_fewer_bad_rows_than_the_limit_use_all_their_attempts(bill, quick_retries):
     assert states(bill.map(40, lambda job: {}["choices"])) == {"failed": 40}
     assert len(bill.calls()) == 400
@@ -188,22 +179,16 @@ def test_a_share_stops_a_handler_with_a_shortcut(bill, caplog, quick_retries):
         return 0 if job.payload["id"] % 100 == 3 else {}["choices"]
 
     with pytest.raises(TooManyFailures, match=r"only \d+ completed"):
-        bill.map(3000, ask, tasks=2, stop_after_failures=0.95)
+        bill.map(3000, ask, tasks=2)
     assert len(bill.calls()) < 2000
     assert "more than 95% of the attempts have failed" in caplog.text
-
-
-def test_without_a_share_the_call_warns_of_the_cost(bill, caplog, quick_retries):
-    bill.map(2000, lambda job: 0 if job.payload["id"] == 3 else {}["choices"], max_calls=2000)
-    warning = r"only 1 succeeded.* 1,999 rows .* up to 19,990 attempts.*stop_after_failures=0.95"
-    assert re.search(warning, caplog.text)
 
 
 @pytest.mark.proof
 @pytest.mark.parametrize("trouble", ["four in five", "outage", "bad rows", "refused rows"])
 def test_a_share_outlasts_ordinary_trouble(bill, client, caplog, monkeypatch, trouble):  # noqa: F811
     client.create_queue("api", max_attempts=10, retry_delay=QUICK, retry_backoff=False)
-    monkeypatch.setattr(probes.Probes, "_seconds_before", lambda *_: 0.0)
+    monkeypatch.setattr(early_stop.EarlyStop, "_seconds_before", lambda *_: 0.0)
     log = bill.log
 
     def ask(job):
@@ -218,12 +203,12 @@ def test_a_share_outlasts_ordinary_trouble(bill, client, caplog, monkeypatch, tr
     failed = {"failed": 900} if trouble.endswith("rows") else {}
     rows = bill.map(1500, ask, tasks=1, stop_after_failures=0.95)
     assert states(rows) == {"completed": 1500 - 900 * len(failed)} | failed
-    assert ("most rows wait" in caplog.text) == (trouble != "four in five")
+    assert ("most jobs wait" in caplog.text) == (trouble != "four in five")
 
 
 @pytest.mark.parametrize("max_size", [None, 4])
 @pytest.mark.sample(1)
-def test_pauses_need_not_use_the_cap(bill, caplog, quick_retries, max_size):
+def test_pauses_do_not_use_the_cap(bill, caplog, quick_retries, max_size):
     log = bill.log
 
     def ask(job):
@@ -233,7 +218,7 @@ def test_pauses_need_not_use_the_cap(bill, caplog, quick_retries, max_size):
 
     options = {"tasks": 1, "max_size": max_size, "capacity": max_size or 1}
     rules = {ConnectionError: Snooze(QUICK, pause="queue")}
-    bill.map(8, ask, max_calls=9, count_pauses=False, rules=rules, **options)
+    bill.map(8, ask, max_calls=9, rules=rules, **options)
     calls = len(bill.calls())
     # Two short lists may be in flight, and both see the log at its later length.
     assert 60 + 9 - (max_size or 1) < calls <= 60 + 9

@@ -58,7 +58,7 @@ def model(spark, monkeypatch):
         thread.join()
 
 
-def test_the_recipe_pays_once_for_each_answer(spark, dsn, model):
+def test_the_recipe_pays_once_for_each_answer(spark, dsn, conn, model):
     texts = [*REFUSALS, *FIRST_ANSWERS, *map(str, range(7))]
     reviews = spark.createDataFrame(list(enumerate(texts)), "review_id int, text string")
     names = {"spark": spark, "dsn": dsn, "reviews": reviews}
@@ -69,9 +69,8 @@ def test_the_recipe_pays_once_for_each_answer(spark, dsn, model):
     assert "too large" in huge.error
     assert "context length" in invalid.error
     assert {row.result.stars for row in others} == {4}
-    with Client(dsn) as client:
-        busy = client.get_job(client.job_id_of("stars-v1", "2"))
-    assert (busy.snooze_count, busy.attempt, busy.error_message) == (1, 1, None)
+    busy = "select attempt from pgbaton.jobs where payload ->> 'text' = 'busy'"
+    assert conn.execute(busy).fetchall() == [(1,)]
 
 
 def test_the_recipe_outlasts_a_rate_limit_and_keeps_its_answers(spark, dsn, model):

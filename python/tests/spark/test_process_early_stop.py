@@ -7,10 +7,14 @@ from types import SimpleNamespace
 from urllib.error import HTTPError
 
 import pytest
+from psycopg.conninfo import make_conninfo
 
 from pgbaton import Client, Fail, Retry, Snooze
 from pgbaton.spark import TooManyFailures, process
 from pgbaton.spark._work.child.mistakes import is_mistake
+from pgbaton.spark._work.driver import early_stop
+from pgbaton.spark._work.driver.early_stop import EarlyStop
+from pgbaton.spark._work.shared.usage import Usage
 
 
 @pytest.fixture
@@ -34,15 +38,47 @@ def test_it_names_the_commonest_error_and_leaves_the_rest(spark, dsn, client, er
     assert client.list_workers() == []
 
 
-def test_refused_credentials_stop_a_call_with_few_jobs(spark, dsn, client):
+def test_a_few_jobs_that_all_fail_return_their_counts(spark, dsn, client):
     def ask(job):
         error = OSError("wrong key")
         error.status_code = 401
         raise error
 
-    client.enqueue_batch("q", [1, 2])
-    with pytest.raises(TooManyFailures, match="wrong key"):
-        process(spark, dsn, "q", ask, tasks=1, stop_after_failures=5)
+    client.enqueue_batch("q", list(range(20)))
+    assert process(spark, dsn, "q", ask, tasks=1).failed == 20
+
+
+@pytest.fixture
+def as_worker(dsn, conn):
+    role = f"tap_{conn.info.dbname}"
+    conn.execute(f"create role {role} login password 'p' in role pgbaton_worker")
+    yield make_conninfo(dsn, user=role, password="p")  # noqa: S106
+    conn.execute(f"drop role {role}")
+
+
+def test_by_default_a_sample_tells_a_bad_start_from_a_broken_handler(
+    spark, client, as_worker, monkeypatch
+):
+    def ask(job):
+        if job.payload == "broken" or (job.payload == "outage" and job.attempt == 1):
+            raise ConnectionError("503")
+
+    monkeypatch.setattr(early_stop, "LONGEST_STRETCH", 0.0)
+    client.enqueue_batch("q", ["outage"] * 2000, priority=50)
+    assert process(spark, as_worker, "q", ask, tasks=1).completed == 2000
+    client.enqueue_batch("q", ["broken"] * 2000, priority=50)
+    with pytest.raises(TooManyFailures) as raised:
+        process(spark, as_worker, "q", ask, tasks=1)
+    assert raised.value.processed.retries < 1000
+
+
+@pytest.mark.parametrize("completed", [0, 1])
+def test_one_success_does_not_turn_the_rule_off(completed):
+    stop = EarlyStop.of(50)
+    stop.note(0, Usage(completed=completed, failures=300, failed_ids=list(range(300))))
+    assert not stop.allows(is_alone=False)
+    stop.note(1, Usage(completed=16))
+    assert stop.allows(is_alone=False)
 
 
 def test_a_few_bad_rows_a_429_and_an_outage_do_not_count(spark, dsn, client):
@@ -74,7 +110,9 @@ def test_a_slow_success_among_quick_failures_keeps_the_call_going(spark, dsn, cl
     assert (done.completed, done.failed) == (2, 3)
 
 
-@pytest.mark.parametrize(("value", "error"), [(0, ValueError), (True, TypeError), ("3", TypeError)])
+@pytest.mark.parametrize(
+    ("value", "error"), [(0, ValueError), (1.0, ValueError), (True, TypeError), ("3", TypeError)]
+)
 def test_a_wrong_limit_is_refused(dsn, value, error):
     with pytest.raises(error, match="stop_after_failures"):
         process(None, dsn, "q", print, stop_after_failures=value)

@@ -2,6 +2,7 @@
 
 import os
 import pickle
+import sys
 import time
 from datetime import timedelta
 from pathlib import Path
@@ -18,7 +19,7 @@ from test_speculation import SETTINGS, second_attempts_of_the_write
 
 from pgbaton.spark import process
 from pgbaton.spark._work.driver.losses import Losses
-from pgbaton.spark._work.shared.shipping import Pickled, forget_shared_variables
+from pgbaton.spark._work.shared.shipping import Pickled
 from pgbaton.spark._work.task import speculation
 
 # ruff: noqa: F811
@@ -150,4 +151,4 @@ def test_a_broadcast_outlasts_its_file(spark, first_user):
         in_child = pickle.loads(pickle.dumps(receive().for_child()))  # noqa: S301
         assert in_child.load().value == {"EUR": 2}
     finally:
-        forget_shared_variables()
+        sys.modules[Broadcast.__module__]._broadcastRegistry.clear()

@@ -5,11 +5,9 @@ import sys
 import threading
 from contextlib import ExitStack, closing
 from datetime import UTC, datetime, timedelta
-from importlib import import_module
 from math import inf
 from types import SimpleNamespace
 
-import psutil
 import pytest
 from drivers import until
 
@@ -22,21 +20,6 @@ from pgbaton.spark._work.shared.shipping import Pickled, TaskState
 from pgbaton.spark._work.shared.spec import WorkerSpec
 from pgbaton.spark._work.task import worker_process
 from pgbaton.spark._work.task.supervisor import Supervisor
-
-SENDER = """
-import pathlib, queue, threading, time
-
-folder, outbox = pathlib.Path(__file__).parent, queue.Queue()
-
-def deliver():
-    while True:
-        number = outbox.get()
-        while not (folder / "online").exists():
-            time.sleep(0.01)
-        (folder / f"{number}.sent").touch()
-
-threading.Thread(target=deliver, name="sender", daemon=True).start()
-"""
 
 
 @pytest.fixture
@@ -74,53 +57,11 @@ def call(dsn, client, monkeypatch):
     monkeypatch.setattr(TaskState, "capture", lambda number: TaskState({}, ""))
     with ExitStack() as stack:
         yield lambda *given, **named: Call(stack, dsn, *given, **named)
-    end_spark_worker()
-
-
-def end_spark_worker():
-    while worker_process._kept:
-        process, pipe = worker_process._kept.pop()
-        pipe.close()
-        process.wait()
-
-
-@pytest.fixture
-def send(tmp_path, monkeypatch):
-    (tmp_path / "slow_sender.py").write_text(SENDER)
-    monkeypatch.syspath_prepend(tmp_path)
-    return lambda job: import_module("slow_sender").outbox.put(job.id) or os.getpid()
 
 
 def logged(caplog, text):
     """By the driver."""
     return [r.message for r in caplog.records if r.module != "supervisor" and text in r.message]
-
-
-def test_a_sender_outlives_its_tasks_in_one_process(call, client, send, tmp_path, caplog):
-    def run():
-        job = client.enqueue_job("q")
-        call(send).finish()
-        return client.get_job(job).result
-
-    pid = run()
-    assert run() == pid
-    assert logged(caplog, "outlive their worker: 'sender'")
-    (tmp_path / "online").touch()
-    until(lambda: len(list(tmp_path.glob("*.sent"))) == 2)
-    caplog.clear()
-    assert run() == pid
-    assert not psutil.pid_exists(pid), "a sender without a backlog keeps no process"
-    assert (len(list(tmp_path.glob("*.sent"))), caplog.text) == (3, "")
-
-
-def test_background_threads_killed_at_process_exit_are_reported(call, client, send, caplog, capfd):
-    client.enqueue_job("q")
-    call(send).finish()
-    end_spark_worker()
-    assert "ended with their process: 'sender'" in capfd.readouterr().err
-    client.enqueue_job("q")
-    call(send, max_jobs=1).finish()
-    assert logged(caplog, "ended with their process: 'sender'")
 
 
 def test_a_crash_is_reported_once_while_the_task_runs(call, client, caplog):

@@ -136,5 +136,7 @@ def test_structs_go_in_and_rows_come_out(spark, dsn, queues, caplog):
 
     with Client(dsn) as client:
         job = client.enqueue_job("mail", 3)
-        process(spark, dsn, "mail", lambda jobs: {j.id: Row(n=j.payload) for j in jobs}, batch=True)
+        process(
+            spark, dsn, "mail", lambda jobs: {j.id: Row(n=j.payload) for j in jobs}, max_size=10
+        )
         assert client.get_job(job).result == {"n": 3}

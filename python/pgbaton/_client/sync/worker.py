@@ -1068,6 +1068,27 @@ class WorkerCalls(Caller):
             error_message=text(error_message),
         )
 
+    def retry_first(self, queue: str, job_ids: Iterable[int]) -> list[int]:
+        """Puts those of these jobs of the queue that wait for a retry ahead of the jobs that have
+        not been tried, and returns their ids.
+
+        Spark's process retries a sample with it. It adds one to an even priority, so a repeated
+        call changes nothing more. The jobs still wait for their backoff.
+
+        Raises UnknownQueue, NotPermitted, TooManyLanes (too many lanes),
+        psycopg.errors.NullValueNotAllowed or psycopg.errors.ArraySubscriptError.
+
+        Args:
+            queue (str): the queue's name.
+            job_ids (Iterable[int]): the jobs' ids.
+
+        Returns:
+            list[int]: their ids.
+        """
+        return self._value(
+            list, "retry_first", {"queue": text(queue), "job_ids": integers(job_ids)}
+        )
+
     def run_maintenance(self, once_a_minute: bool | None = None) -> dict[str, Any]:
         """Runs maintenance.
 

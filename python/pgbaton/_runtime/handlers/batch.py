@@ -168,7 +168,10 @@ class Batch:
                 stack.enter_context(self._function.coding.decoded(run.job))
             except Exception as error:
                 self._undecoded[run.job.id] = of_error(error, self._rules)
-        return [run.job for run in self._called() if run.job.id not in self._undecoded]
+        jobs = [run.job for run in self._called() if run.job.id not in self._undecoded]
+        length = self._function.coding.list_length(jobs, stack)
+        self._undecoded |= {job.id: Unstarted() for job in jobs[length:]}
+        return jobs[:length]
 
     def _note(self, jobs: list[RunningJob], returned: object) -> None:
         if inspect.iscoroutine(returned):

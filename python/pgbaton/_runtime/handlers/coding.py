@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import inspect
 import pickle
-from collections.abc import Callable, Collection, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any, NoReturn
 
@@ -63,7 +63,11 @@ class Coding:
                 return result
             refuse_result(error)
 
-    def list_results(self, returned: object, ids: Collection[int]) -> object:
+    def list_length(self, jobs: list[RunningJob], stack: ExitStack) -> int:
+        """How many of the decoded jobs the batch handler gets. `stack` ends after its call."""
+        return len(jobs)
+
+    def list_results(self, returned: object, jobs: Mapping[int, RunningJob]) -> object:
         """What a batch handler returned for these jobs. A subclass may turn it into a dict."""
         return returned
 

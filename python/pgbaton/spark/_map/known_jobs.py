@@ -106,12 +106,6 @@ class KnownJobs:
             return True
         return False
 
-    def retry_first(self, job_ids: Sequence[int]) -> list[int]:
-        with self.target.connect() as connection:
-            query = "select pgbaton.spark_retry_first(%s, %s::bigint[])"
-            [(ids,)] = connection.execute(query, [self.queue, job_ids]).fetchall()
-        return list(ids)
-
     def _may_monitor(self) -> bool:
         granted = "select %s in (select pgbaton.granted_queues('monitor'))"
         try:

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import inspect
 import logging
-import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 from functools import partial
 from typing import Any, get_args
@@ -16,7 +14,6 @@ from pyspark.sql.types import DataType
 from pgbaton._serde.arguments import (
     argument,
     boolean,
-    check_duration,
     check_function,
     interval,
     required_text,
@@ -43,20 +40,11 @@ from pgbaton.spark._progress import progress
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, check_partitions
 from pgbaton.spark._rows import ColumnOrName, Wanted, existing
 from pgbaton.spark._typed import data_type
-from pgbaton.spark._work.driver.budget import Budget
-from pgbaton.spark._work.driver.probes import Probes
-from pgbaton.spark._work.driver.share import FailureShare
-from pgbaton.spark._work.process import RowHandler, TooManyFailures, check_count, process
-from pgbaton.spark._work.shared.shipping import Pickled
-from pgbaton.spark._work.shared.spec import check_option_names
+from pgbaton.spark._work.row_work import RowWork
 from pgbaton.spark._workers import require_workers
 from pgbaton.spark._write.enqueue import Method, OnBadRows, enqueue
 from pgbaton.tasks import Task
 
-OF_PROCESS = frozenset(inspect.signature(process).parameters)
-# Options of `process` that the call sets, or with which it would not run its own rows.
-RESERVED = ("spark", "queues", "payload_schema", "job_type", "tags", "stream")
-SAMPLE_OF_A_SHARE = 50
 log = SafeLog(logging.getLogger("pgbaton.spark"))
 
 
@@ -81,14 +69,10 @@ def map_rows(
     retry_failed: bool = False,
     on_changed_row: OnChangedRow = "fail",
     output_prefix: str = "",
-    stop_after_failures: float | None = 50,
-    horizon: timedelta = timedelta(hours=1),
     partitions: int = DEFAULT_PARTITIONS,
     method: Method | None = None,
     max_calls: int | None = None,
-    stall_timeout: timedelta | None = None,
     strict_results: bool = False,
-    count_pauses: bool = True,
     on_bad_rows: OnBadRows = "fail",
     **process_options: Any,
 ) -> DataFrame:
@@ -134,21 +118,12 @@ def map_rows(
             it the answer to its first values, and needs no pgbaton_monitor. A null column is no
             change.
         output_prefix (str): the start of the names of the three added columns; default none.
-        stop_after_failures (int | float): as for `process`; default 50. Until a row succeeds, only
-            a sample of that size is retried, and most other rows wait. A share such as 0.95 does
-            the same, and goes on doing so whenever more than that share of all attempts has
-            failed. None never stops.
-        horizon (timedelta): as for `process`; default one hour.
         partitions (int): maximum number of connections that write or read rows in parallel.
         method (str): as for `enqueue`.
         max_calls (int): the most calls of the handler, with retries and snoozes; a list is one
             call. The call returns when they are used up, and never makes more. Default: no limit.
-        stall_timeout (timedelta): return if no row has completed or failed permanently for this
-            long. Default: never.
         strict_results (bool): a result that is None or only nulls, is left out of a list or does
             not fit result_schema fails its attempt, and is its row's error. Default false.
-        count_pauses (bool): if false, a call that raises a Snooze with a pause, as after a status
-            429, does not count towards max_calls. Pass a stall_timeout too. Default true.
         on_bad_rows (str): for a row that PostgreSQL cannot store, such as one with a NUL: "fail"
             (default) raises an error that names it; "aside" returns it as failed, with the reason.
         **process_options: other arguments of `process` and `Worker`, such as tasks, capacity,
@@ -169,18 +144,16 @@ def map_rows(
         RuntimeError: an executor was lost, and computing df again gave other rows.
     """
     messages = Messages(queue)
-    _check_arguments(df, handler, payload, on_changed_row, process_options)
+    _check_arguments(df, handler, payload, on_changed_row)
     for name, value in {"dsn": dsn, "queue": queue, "output_prefix": output_prefix}.items():
         with argument(name):
             required_text(value)
     flags = {"retry_failed": retry_failed, "strict_results": strict_results}
-    for name, flag in (flags | {"count_pauses": count_pauses}).items():
+    for name, flag in flags.items():
         with argument(name):
             boolean(flag)
     if on_bad_rows not in get_args(OnBadRows.__value__):
         raise ValueError(f'on_bad_rows is "{on_bad_rows}": pass "fail" or "aside"')
-    most_failures, share = _failure_limits(stop_after_failures)
-    _check_limits(max_calls, stall_timeout)
     with argument("retention"):
         interval(retention)
     check_partitions(partitions)
@@ -190,6 +163,18 @@ def map_rows(
     wanted = Wanted(payload, key, order_by, tenant=tenant, dedup=row_id(df, id))
     rows = InputRows(df, wanted, BadRows(on_bad_rows == "aside", on_changed_row != "keep"))
     sent = df if payload is None else df.select(*(existing(df, name) for name in payload))
+    check = partial(fault_of, kind) if strict_results else None
+    work = RowWork(
+        spark,
+        dsn,
+        queue,
+        handler,
+        caller=map_rows,
+        payload_type=sent.schema,
+        check_result=check,
+        max_calls=max_calls,
+        options=process_options,
+    )
 
     target = Target.resolve(dsn)
     given = {"max_attempts": max_attempts, "on_exhausted": on_exhausted, "retention": retention}
@@ -201,7 +186,6 @@ def map_rows(
         jobs.require_monitor()
     require_workers(spark)
 
-    check = partial(fault_of, kind) if strict_results else None
     finder = StepFinder(jobs, changes, on_changed_row, check, retry_failed)
     survey = Survey(rows, finder, partitions)
     checking = partial(progress, spark, f'checking the rows for "{queue}"')
@@ -209,6 +193,7 @@ def map_rows(
         counts = survey.take(has_queue=exists)
     if retry_failed and counts.has_wrong_schema:
         raise ValueError(f"{WRONG_SCHEMA}. Nothing was retried")
+    horizon = process_options.get("horizon", timedelta(hours=1))
     backlog = Backlog.of(jobs, counts, horizon, retry_failed) if exists else Backlog(rows.ids)
     backlog.check_cap(queue, max_calls, list_size(process_options))
     setup.apply(exists)
@@ -222,23 +207,17 @@ def map_rows(
     if tenant is not None:
         options["tags"] = TAGS
     send = partial(enqueue, dsn=dsn, queue=queue, payload=PAYLOAD, dedup=DEDUP, **options)
-    probes = None if most_failures is None else Probes(most_failures, jobs.retry_first, share)
-    budget = Budget(max_calls, stall_timeout, probes, count_pauses, share, setup.max_attempts())
-    process_options |= {"stop_after_failures": most_failures, "horizon": horizon}
-    process_options["payload_schema"] = sent.schema
-    work = partial(process, spark, dsn, queue, RowHandler(handler, budget, check))
     survey.prepare()
     if retry_failed:
         setup.retry_failed(has_lists=list_size(process_options) > 1)
     while True:  # until the work has left no row that needs a step
         survey.send(send)
-        started, stop = time.monotonic(), _stop_of(partial(work, **process_options))
+        work.run()
         # Sending may have set further rows aside, which the counts still include.
-        if budget.calls or counts.states["completed"] < rows.ids or rows.set_aside:
+        if work.calls or counts.states["completed"] < rows.ids or rows.set_aside:
             with checking():
                 counts = survey.take()
-        has_time = _spend_timeout(process_options, time.monotonic() - started)
-        if stop or budget.ended_by or not has_time:
+        if work.ended_by:
             break
         has_freed_keys = (counts.sending.total() or counts.outdated) and survey.prepare()
         if not (counts.sending.total() or has_freed_keys):
@@ -246,58 +225,18 @@ def map_rows(
         messages.again(counts)
 
     completed = counts.states["completed"]
-    messages.after(counts, rows, survey.causes() if completed < rows.ids else [], budget, has_time)
+    messages.after(counts, rows, survey.causes() if completed < rows.ids else [], work)
     expects_results = kind is not None or counts.without_result < completed
     if counts.without_result and expects_results and not strict_results:
         messages.without_results(counts.without_result)
     # A repeated call may have run only the bad rows of an input that is otherwise answered.
-    if stop is not None and (stop.processed.unfinished or not completed):
-        raise stop
+    if work.stop is not None and (work.stop.processed.unfinished or not completed):
+        raise work.stop
     answers = Answers(jobs, kind, strict_results)
     return rows.use(lambda frame: answers.joined(frame, survey.found(frame), output_prefix))
 
 
-def _stop_of(work: Callable[[], object]) -> TooManyFailures | None:
-    try:
-        work()
-    except TooManyFailures as error:
-        error._advice = "pass retry_failed=True to run the failed rows again; do not skip them"
-        return error
-    return None
-
-
-def _spend_timeout(options: dict[str, Any], seconds: float) -> bool:
-    """Shortens the timeout, and returns whether some is left."""
-    if options.get("timeout") is None:
-        return True
-    options["timeout"] -= timedelta(seconds=seconds)
-    return bool(options["timeout"] > timedelta(0))
-
-
-def _failure_limits(stop_after_failures: Any) -> tuple[int | None, FailureShare]:
-    """The number and the share that the option stands for."""
-    if isinstance(stop_after_failures, float) and 0 < stop_after_failures < 1:
-        return SAMPLE_OF_A_SHARE, FailureShare(stop_after_failures)
-    if isinstance(stop_after_failures, float):
-        raise TypeError(
-            f"stop_after_failures: {stop_after_failures} is not an integer, or a share between 0"
-            " and 1 such as 0.95"
-        )
-    check_count("stop_after_failures", stop_after_failures, "rows", least=1)
-    return stop_after_failures, FailureShare()
-
-
-def _check_limits(max_calls: int | None, stall_timeout: timedelta | None) -> None:
-    check_count("max_calls", max_calls, "calls", least=0)
-    with argument("stall_timeout"):
-        check_duration(stall_timeout)
-    if stall_timeout is not None and stall_timeout <= timedelta(0):
-        raise ValueError(f"stall_timeout is {stall_timeout}: pass a positive time, or None")
-
-
-def _check_arguments(
-    df: DataFrame, handler: object, payload: object, on_changed_row: str, options: Mapping[str, Any]
-) -> None:
+def _check_arguments(df: DataFrame, handler: object, payload: object, on_changed_row: str) -> None:
     if not hasattr(type(df), "isStreaming"):
         raise TypeError(f"df is of type {type(df).__name__}: pass a Spark DataFrame")
     if df.isStreaming:
@@ -312,7 +251,3 @@ def _check_arguments(
     if on_changed_row not in get_args(OnChangedRow.__value__):
         modes = '"sync", "rerun", "fail" or "keep"'
         raise ValueError(f'on_changed_row is "{on_changed_row}": pass {modes}')
-    if reserved := [name for name in RESERVED if name in options]:
-        raise TypeError(f"map_rows() has no option {reserved[0]!r}: use enqueue and process")
-    check_option_names(map_rows, {n: v for n, v in options.items() if n not in OF_PROCESS})
-    Pickled.of((handler, options.get("lifespan")))  # so that a refusal leaves no rows queued

@@ -22,7 +22,7 @@ from pgbaton.spark._map.steps import (
 )
 from pgbaton.spark._map.survey import Counts
 from pgbaton.spark._remaining import duration_text, excerpt
-from pgbaton.spark._work.driver.budget import Budget
+from pgbaton.spark._work.row_work import RowWork
 
 REASONS = {
     EDITED: "edited",
@@ -91,8 +91,7 @@ class Messages:
         counts: Counts,
         rows: InputRows,
         causes: Sequence[tuple[str, str, int]],
-        budget: Budget,
-        has_time: bool,
+        budget: RowWork,
     ) -> None:
         states = counts.states.copy()
         states["set aside"] = rows.set_aside
@@ -117,10 +116,10 @@ class Messages:
         self._print("\n  ".join(lines))
         if counts.left and budget.ended_by == "max_calls":
             self.warn(f"stopped at max_calls={budget.max_calls:,}. Repeat the call to go on")
-        elif counts.left and budget.ended_by and budget.stall_timeout:
+        elif counts.left and budget.ended_by == "stall":
             stall = duration_text(budget.stall_timeout.total_seconds())
             self.warn(f"stopped, since no row has finished for {stall}. Repeat the call to go on")
-        elif counts.left and not has_time:
+        elif counts.left and budget.ended_by == "timeout":
             self.warn("stopped at its timeout. Repeat the call to go on")
         if rows.set_aside:
             self.warn(

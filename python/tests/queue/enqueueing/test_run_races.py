@@ -234,19 +234,19 @@ def test_rows_that_are_staged_while_a_delete_waits_are_not_deleted(
     sound()
 
 
-def test_retry_first_keeps_a_priority_that_was_set_while_it_waited(
+def test_retry_first_starts_from_a_priority_that_was_set_while_it_waited(
     db: Session, open_session: Open, sound: Sound
 ) -> None:
-    operator, producer = open_session(), open_session()
+    operator, worker = open_session(), open_session()
     jobs = db.enqueue_batch("mail", 2)
     for job, token in db.claim("mail").items():
         db.rows("select pgbaton.fail_job(%s, 'no', %s, retry_in => '1 hour')", job, token)
     operator.begin()
     operator.rows("select pgbaton.change_priority('mail', %s, 200)", jobs[0])
-    moving = producer.start("select pgbaton.spark_retry_first('mail', %s::bigint[])", jobs)
+    moving = worker.start("select pgbaton.retry_first('mail', %s::bigint[])", jobs)
     moving.until_blocked(operator)
     operator.commit()
-    assert moving.one() == jobs[1:]
+    assert moving.one() == jobs
     priorities = db.rows("select priority from pgbaton.list_jobs(%s::bigint[])", jobs)
-    assert priorities == [(200,), (101,)]
+    assert priorities == [(201,), (101,)]
     sound()

@@ -54,7 +54,7 @@ NEVER = {
     "it passes the baton as fail_job and skip_job do, which are tried": "report_leftovers",
     "limits, in test_limit_races.py": "set_queue_limits",
     "it was claimable before: test_a_job_that_changes_its_lane_is_not_missed":
-        "change_priority spark_retry_first spark_set_aside spark_take_up",
+        "change_priority retry_first spark_set_aside spark_take_up",
     "test_turning_fifo_off_wakes_a_worker, since it waits for open producers": "set_fifo_mode",
 }  # fmt: skip
 

@@ -175,6 +175,7 @@ WORKING: dict[str, Callable[[Stranger], None]] = {
     "release_jobs": simply("select from pgbaton.release_jobs(array[%(job)s], %(token)s)"),
     "report_crash": simply("select pgbaton.report_crash(array[%(worker)s], 'no')"),
     "adopt_max_attempts": simply("select pgbaton.adopt_max_attempts(array[%(job)s], %(token)s, 9)"),
+    "retry_first": simply("select pgbaton.retry_first('q', array[%(job)s::bigint])"),
     "isolate_jobs": simply("select pgbaton.isolate_jobs(array[%(job)s], %(token)s)"),
     "isolated_jobs": simply("select from pgbaton.isolated_jobs(%(token)s)"),
     "queue_progress": simply("select from pgbaton.queue_progress('{q}')"),

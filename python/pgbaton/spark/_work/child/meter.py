@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import threading
 import time
 from collections.abc import Callable
@@ -18,10 +17,9 @@ from pgbaton.spark._remaining import excerpt
 from pgbaton.spark._work.shared.notices import Notice
 from pgbaton.spark._work.shared.usage import Allowance, Usage
 
-OUTAGE = re.compile(r"Connect|Time[do]|Unavailable|RateLimit|(?<![:\w])(429|5[02][0-49])\b")
-"""In the type or the message of an error. A wrong guess changes only how long a call waits."""
 SNOOZE_NOTICE_SECONDS = 10.0
-LONGEST_RETRY_SECONDS = 60.0
+FIRST_SNOOZE_SECONDS = 0.1
+"""What a snooze counts for if it follows no other."""
 
 
 class Meter:
@@ -41,10 +39,10 @@ class Meter:
         self._unsent = Usage()
         self._refused: set[int] = set()
         self._raised: set[int] = set()
-        self._has_completed = False
-        self._credit, self._counts_pauses = allowance.credit, allowance.counts_pauses
-        self._counts_snoozes = allowance.counts_snoozes
-        self._timed_until: float | None = None
+        self._snoozing_left = allowance.snoozing_seconds
+        self._credit, self._horizon = allowance.credit, allowance.horizon
+        self._failed_at: float | None = None
+        self._snoozed_at: float | None = None
         self._next_notice = 0.0
 
     def around(self, job: RunningJob) -> ExitStack:
@@ -55,14 +53,12 @@ class Meter:
                 raise Snooze(timedelta(0))
             self._calls_left = left = self._calls_left - 1
             self._unsent.calls += 1
-            self._timed_until = self._timed_until or time.monotonic()
         if left < inf:
             self.flush()  # first, since the handler may kill the process
         if left == 0:
             self._close(job)
         stack = ExitStack()  # nullcontext is also asynchronous, and would be entered in the loop
-        if not self._counts_pauses:
-            stack.push(partial(self._note_end, job.id))
+        stack.push(partial(self._note_end, job.id))
         return stack
 
     def note(self, job: RunningJob, outcome: Outcome) -> None:
@@ -72,11 +68,9 @@ class Meter:
         if isinstance(outcome, Completed):
             self._note_success()
         elif isinstance(outcome, Failed):
-            self._note_failure(job, outcome.message, is_attempt=True)
+            self._note_failure(job)
         elif type(outcome) is Released and outcome.run_in and job.id not in self._refused:
-            self._note_snooze(job, outcome.reason)
-            if self._counts_snoozes and (outcome.pause or (outcome.reason and _is_soon(outcome))):
-                self._note_failure(job, outcome.reason or "", is_attempt=False)
+            self._note_snooze(job, outcome)
 
     def flush(self) -> None:
         """Sends what is new."""
@@ -99,36 +93,35 @@ class Meter:
                 self._unsent.free_calls += 1
 
     def _note_success(self) -> None:
-        if self._has_completed and self._failures_left == inf:
-            return
         with self._lock:
-            self._has_completed, self._counts_snoozes = True, False
+            self._snoozed_at = None
             self._failures_left += self._credit
             self._unsent.completed += 1
 
-    def _note_failure(self, job: RunningJob, message: str, is_attempt: bool) -> None:
-        if self._failures_left == inf:
-            return
+    def _note_failure(self, job: RunningJob) -> None:
         with self._lock:
             usage, now = self._unsent, time.monotonic()
-            usage.failures += is_attempt
+            usage.failures += 1
             usage.failed_ids.append(job.id)
-            usage.failing_seconds += now - (self._timed_until or now)
+            usage.failing_seconds += now - (self._failed_at or now)
             usage.max_attempts = job.max_attempts or 0
-            usage.has_outage |= OUTAGE.search(message) is not None
-            self._timed_until = now
+            self._failed_at, self._snoozed_at = now, None
             self._failures_left = left = self._failures_left - 1
         if -1 < left <= 0:
             self._close(job)
 
-    def _note_snooze(self, job: RunningJob, message: str | None) -> None:
+    def _note_snooze(self, job: RunningJob, snooze: Released) -> None:
         with self._lock:
+            now = time.monotonic()
             self._unsent.snoozes += 1
-            if message and (now := time.monotonic()) >= self._next_notice:
+            if snooze.reason and now >= self._next_notice:
                 self._next_notice = now + SNOOZE_NOTICE_SECONDS
-                self._tell(Notice("snooze", excerpt(message), job.queue, job.id))
-
-
-def _is_soon(snooze: Released) -> bool:
-    """Whether it is like a retry. Other snoozes wait for slow work, or end a chunk of it."""
-    return not snooze.is_immediate and seconds_of(snooze.run_in, inf) <= LONGEST_RETRY_SECONDS
+                self._tell(Notice("snooze", excerpt(snooze.reason), job.queue, job.id))
+            if seconds_of(snooze.run_in, inf) > self._horizon:
+                return
+            seconds = now - self._snoozed_at if self._snoozed_at else FIRST_SNOOZE_SECONDS
+            self._snoozed_at = now
+            self._unsent.snoozing_seconds += seconds
+            self._snoozing_left = left = self._snoozing_left - seconds
+        if left <= 0:
+            self._close(job)

@@ -6,34 +6,39 @@ fails permanently.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from http import HTTPStatus
 
 from pgbaton._runtime.jobs.run import RunningJob
+from pgbaton._runtime.outcomes import Failed, Outcome
 from pgbaton.spark._work.shared.notices import Notice
 
 
 class Mistakes:
     """Tells of no more than the driver needs. An error that a row may cause counts once a job."""
 
-    def __init__(self, tell: Callable[[Notice], None], most: int) -> None:
+    def __init__(self, tell: Callable[[Notice], None], most: int, is_for_rows: bool) -> None:
+        """With `is_for_rows`, a wrong set-up counts at each attempt, so that it stops a trial."""
         self._tell = tell
         self._most = most
+        self._is_for_rows = is_for_rows
         self._told: set[tuple[int, str]] = set()
+        self._lists: set[tuple[int, int]] = set()
 
-    def around(self, job: RunningJob) -> Iterator[None]:
-        """A hook. It sees a list as its first job, so one bad row does not count for all."""
-        try:
-            yield
-        except Exception as error:
-            attempt = str(job.attempt) if _is_wrong_setup(error) else ""
-            is_news = len(self._told) < self._most and (job.id, attempt) not in self._told
-            has_rule = isinstance(error, tuple(job._run.handler.rules or ()))
-            if is_news and not has_rule and is_mistake(error):
-                self._told.add((job.id, attempt))
-                self._tell(Notice("mistake", attempt, job.queue, job.id))
-            raise
+    def note(self, job: RunningJob, outcome: Outcome) -> None:
+        """A hook. The jobs of a list count as one, since one bad row fails them all."""
+        if not isinstance(outcome, Failed) or len(self._told) >= self._most:
+            return
+        error, call = outcome.error, (job._run.retry_group or job.id, job.attempt)
+        if not isinstance(error, Exception) or call in self._lists or not is_mistake(error):
+            return
+        self._lists.add(call)
+        attempt = str(job.attempt) if self._is_for_rows and _is_wrong_setup(error) else ""
+        has_rule = isinstance(error, tuple(job._run.handler.rules or ()))
+        if not has_rule and (job.id, attempt) not in self._told:
+            self._told.add((job.id, attempt))
+            self._tell(Notice("mistake", attempt, job.queue, job.id))
 
 
 def is_mistake(error: Exception) -> bool:

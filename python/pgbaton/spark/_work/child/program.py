@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import importlib
-import logging
 import os
-import sys
 import threading
 from collections import deque
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AsyncExitStack, nullcontext, suppress
-from dataclasses import astuple, replace
+from dataclasses import replace
 from functools import partial
-from math import inf
 from multiprocessing.connection import Connection
 from typing import Any, NoReturn
 
@@ -29,77 +26,49 @@ from pgbaton._runtime.logs.forwarder import LogForwarder
 from pgbaton._runtime.outcomes import Fail, Released, cleaned, message_of
 from pgbaton._runtime.supervisor import Supervisor
 from pgbaton._runtime.system import process_end
-from pgbaton._runtime.system.memory import resident_memory
-from pgbaton._runtime.system.output import buffer_by_line, flush_files, flush_output
+from pgbaton._runtime.system.output import buffer_by_line, flush_output
 from pgbaton._runtime.system.restart import finalize
-from pgbaton._util.safe_log import SafeLog
 from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.child.lifespan import Lifespan, NoContext
 from pgbaton.spark._work.child.meter import Meter
 from pgbaton.spark._work.child.mistakes import Mistakes
 from pgbaton.spark._work.child.places import PausableLoop
 from pgbaton.spark._work.child.plain_calls import PlainCalls
-from pgbaton.spark._work.child.threads import Threads
 from pgbaton.spark._work.child.timeouts import Timeouts
 from pgbaton.spark._work.child.tracebacks import few_tracebacks
 from pgbaton.spark._work.shared.notices import Notice
 from pgbaton.spark._work.shared.protocol import Assignment, Exit, Message
-from pgbaton.spark._work.shared.shipping import Accumulators, forget_shared_variables
+from pgbaton.spark._work.shared.shipping import Accumulators
 from pgbaton.spark._work.shared.spec import WorkerSpec
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
 
 SAMPLE_SECONDS = 0.1
-FLUSH_ADVICE = "If they buffer work, flush it at the end of lifespan"
-log = SafeLog(logging.getLogger("pgbaton.spark"))
+THREAD_SECONDS = 10.0
+"""How long the exit waits for threads that are no daemons."""
 
 
 def main(descriptor: int, log_descriptor: int) -> NoReturn:
-    """Runs a worker, and those of later tasks if the process is kept."""
+    """Runs one worker, and exits."""
     for each in (descriptor, log_descriptor):
         os.set_inheritable(each, False)
     buffer_by_line()
     importlib.invalidate_caches()  # Spark may have added files since the fork server started
     pipe = Connection(descriptor)
     logs = LogForwarder(Connection(log_descriptor, readable=False).send)
-    runner = asyncio.Runner()  # one loop, since a module's clients may be bound to it
-    child = Child(pipe, logs, runner, pipe.recv())
-    while child.run() and (assignment := _next_assignment(pipe)):
-        child = Child(pipe, logs, runner, assignment, child.jobs)
-    child.finish()
+    Child(pipe, logs, pipe.recv()).run()
     flush_output()
     os._exit(0)
-
-
-def _next_assignment(pipe: Connection) -> Assignment | None:
-    """None when Spark's Python worker has ended."""
-    forget_shared_variables()
-    with suppress(EOFError, OSError):
-        while not isinstance(message := pipe.recv(), Assignment):
-            if isinstance(message, list):
-                sys.path[:] = dict.fromkeys([*message, *sys.path])
-                importlib.invalidate_caches()
-        return message
-    return None
 
 
 class Child:
     """Runs one Worker, and tells the task whether it has jobs and how it ended."""
 
-    def __init__(
-        self,
-        pipe: Connection,
-        logs: LogForwarder,
-        runner: asyncio.Runner,
-        assignment: Assignment,
-        jobs: int = 0,
-    ) -> None:
-        self.jobs = jobs
-        """How many this process has run."""
+    def __init__(self, pipe: Connection, logs: LogForwarder, assignment: Assignment) -> None:
         self._pipe = pipe
         self._logs = logs
-        self._runner = runner
-        self._loop = PausableLoop(runner)
+        self._runner = asyncio.Runner()
+        self._loop = PausableLoop(self._runner)
         self._assignment = assignment
         self._accumulators = Accumulators(assignment.accumulators)
         self._sending = threading.RLock()
@@ -111,48 +80,19 @@ class Child:
         self._timeouts = Timeouts(self._notices.append)
         self._worker: Worker | None = None
         self._meter = Meter(assignment.allowance, self._send, self._notices.append, self._close)
-        self._server: threading.Thread | None = None
-        self._is_kept = self._is_at_limit = False
-        self._threads = Threads()
         self._end_error: str | None = None
 
-    def run(self) -> bool:
-        """Returns whether the process stays for the next task, because its threads have work."""
+    def run(self) -> None:
         ended = self._run_worker()
         self._meter.flush()
         self._send_additions()
         self._send_notices()
         process_end.announce()  # if a handler still runs, the process ends right after this
         self._send(replace(self._failure or ended, end_error=self._end_error))
-        if self._is_at_limit or not REGISTRY.is_empty:
-            return False
-        if not (names := self._threads.wait()):
-            return False
-        message = (
-            f"threads outlive their worker: {_listed(names)}. They run on until Spark ends"
-            f" its Python worker: after an idle minute, or with the executor. {FLUSH_ADVICE}"
-        )
-        self._is_kept = True
-        if self._server is not None:
-            self._server.join()
-        flush_files()
-        self._send_additions()
-        self._send(Notice("warning", message))
-        self._send("kept")
-        return True
-
-    def finish(self) -> None:
-        """The steps of the interpreter's exit."""
         # The job of a handler that still runs was released, so that handler must die at once.
-        if may_wait := REGISTRY.is_empty:
+        if REGISTRY.is_empty:
             self._runner.close()
-            self._threads.cancel_long_timers()
-            finalize(self._threads.shutdown_seconds)
-        if names := self._threads.wait() if may_wait else self._threads.names():
-            message = f"threads ended with their process: {_listed(names)}. {FLUSH_ADVICE}"
-            log.warning("pgbaton: %s", message)
-            self._send(Notice("warning", message))
-        if may_wait:
+            finalize(THREAD_SECONDS)
             self._send_additions()
 
     def _run_worker(self) -> Exit:
@@ -163,7 +103,6 @@ class Child:
             spec, dsn = self._assignment.spec.load(), self._assignment.dsn.load()
         except BaseException as error:
             return _failure("the executors cannot load the handler", error, True)
-        self._threads.shutdown_seconds = max(self._threads.shutdown_seconds, spec.shutdown_seconds)
         try:
             with few_tracebacks() if spec.rows else nullcontext():
                 return Exit(self._loop.run(self._work(spec, dsn)))
@@ -193,16 +132,13 @@ class Child:
         if spec.handler_options["timeout"] or (isinstance(handler, Task) and handler.timeout):
             worker.around(self._timeouts.around)
         if spec.stop_after_failures:
-            worker.around(Mistakes(self._notices.append, spec.stop_after_failures).around)
-        self._server = threading.Thread(
+            mistakes = Mistakes(self._notices.append, spec.stop_after_failures, bool(spec.rows))
+            WorkerInternals(worker).hooks.on_outcome.append(mistakes.note)
+        threading.Thread(
             target=self._serve, args=[worker], name="pgbaton-task", daemon=True
-        )
-        self._server.start()
+        ).start()
         counts = await worker.run_async()
         self._timeouts.note_end()
-        self.jobs += sum(astuple(counts))
-        jobs, memory = (spec.worker_options.get(name) or inf for name in ("max_jobs", "max_memory"))
-        self._is_at_limit = self.jobs >= jobs or resident_memory() > memory
         return counts.completed
 
     async def _lifespan(self, lifespan: Lifespan) -> AsyncIterator[Any]:
@@ -240,7 +176,7 @@ class Child:
         """Obeys the task until it asks for a stop, or is gone."""
         told = None
         with suppress(EOFError, OSError):
-            while not self._is_kept:
+            while True:
                 request = self._pipe.recv() if self._pipe.poll(SAMPLE_SECONDS) else None
                 if request == "stop":
                     break
@@ -294,8 +230,3 @@ def _failure(what: str, error: BaseException, is_wrong_setup: bool = False) -> E
     if not (is_raised_by_us(error) or isinstance(error, psycopg.OperationalError)):
         text += "\n" + cleaned("".join(report_of(error).format()).rstrip())
     return Exit(error=text, is_wrong_setup=is_wrong_setup)
-
-
-def _listed(names: list[str]) -> str:
-    more = f" and {len(names) - 3} more" if len(names) > 3 else ""
-    return ", ".join(repr(name[:100]) for name in names[:3]) + more

@@ -1,10 +1,10 @@
-"""What a call of `map_rows` may spend, and what it has spent."""
+"""What a call may spend, and what it has spent."""
 
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from datetime import timedelta
 from math import ceil, inf
 from typing import Literal
 
@@ -12,10 +12,10 @@ import psycopg
 
 from pgbaton._connection.transient import is_transient
 from pgbaton.models import FailedAttempts
-from pgbaton.spark._remaining import count
 from pgbaton.spark._work.driver.database import Database
-from pgbaton.spark._work.driver.probes import Probes
-from pgbaton.spark._work.driver.share import FailureShare
+from pgbaton.spark._work.driver.early_stop import EarlyStop
+from pgbaton.spark._work.driver.monitor import Monitor
+from pgbaton.spark._work.driver.stall import Stall
 from pgbaton.spark._work.shared.plan import Report, pause_after
 from pgbaton.spark._work.shared.usage import Allowance
 
@@ -31,13 +31,9 @@ class Budget:
     The default has no limits.
     """
 
+    stop: EarlyStop | None = None
+    stall: Stall = field(default_factory=Stall)
     max_calls: int | None = None
-    stall_timeout: timedelta | None = None
-    probes: Probes | None = None
-    counts_pauses: bool = True
-    share: FailureShare = field(default_factory=FailureShare)
-    max_attempts: int | None = None
-    """That of the queue, for the forecast."""
     calls: int = 0
     snoozes: int = 0
     has_losses: bool = False
@@ -45,21 +41,26 @@ class Budget:
     errors: list[FailedAttempts] = field(default_factory=list)
     waiting_for: list[str] = field(default_factory=list)
     """These two as in `Processed`."""
-    ended_by: Literal["max_calls", "stall_timeout"] | None = None
+    ended_by: Literal["max_calls", "stall", "failures"] | None = None
     _spent: float = 0
     _shares: dict[int, float] = field(default_factory=dict)
     _expected_tasks: int = 1
     _next_look: float = 0.0
-    _next_stall_check: float = 0.0
 
-    @property
-    def hold(self) -> str | None:
-        """Why ready jobs do not start, if that is for want of a success."""
-        return self.probes.sentence if self.probes and self.probes.is_holding else None
+    def begin(self) -> None:
+        """A new round of the call. Only the calls carry over."""
+        self.stop = self.stop and EarlyStop(self.stop.share, self.stop.sample_size)
+        self.ended_by = None
+        self.stall.reset()
 
     def allows(self, is_alone: bool) -> bool:
         """Whether another task may start."""
-        return self._free > 0 and (self.probes is None or self.probes.allows(is_alone))
+        is_held = self.stall.is_reached or (self.stop and not self.stop.allows(is_alone))
+        return self._free > 0 and not is_held
+
+    def is_urgent(self, monitor: Monitor) -> bool:
+        """Whether a few more failures may stop the call."""
+        return bool(self.stop and monitor.failures.attempts and not self.stop.completed)
 
     def expect(self, tasks: int) -> None:
         """So many tasks may soon run at once, and should get equal shares."""
@@ -71,8 +72,12 @@ class Budget:
             equal = ceil(share / max(1, self._expected_tasks - active))
             share = min(share, max(FEWEST_CALLS, equal))
         self._shares[task] = share
-        failures = self.probes.grant(task, not active) if self.probes else Allowance()
-        return replace(failures, calls=share, counts_pauses=self.counts_pauses)
+        allowance = Allowance(share, inf, self.stall.seconds_left, horizon=self.stall.horizon)
+        if self.stop is None:
+            return allowance
+        return replace(
+            allowance, failures=self.stop.grant(task, not active), credit=self.stop.credit
+        )
 
     def settle(self, task: int, report: Report) -> None:
         """A lost task may have used all of its share."""
@@ -81,24 +86,34 @@ class Budget:
         self.calls += report.usage.calls
         self.snoozes += report.usage.snoozes
         self.has_losses |= report.is_lost
-        if self.probes:
-            self.probes.note(task, report.usage)
+        self.stall.note(report.usage.snoozing_seconds)
+        if self.stop:
+            self.stop.note(task, report.usage)
+        self._next_look = 0.0
 
-    def ends_call(self, database: Database) -> bool:
-        """Call it often while jobs are left. A stall is over if a job finishes during the stop."""
-        if self._free <= 0 and not self._shares:
-            self.ended_by = "max_calls"
-        elif self.ended_by or time.monotonic() >= self._next_look:
-            started = time.monotonic()
-            try:
-                if self.probes:
-                    self.probes.look(database, is_alone=not self._shares)
-                self.ended_by = "stall_timeout" if self._has_stalled(database) else None
-            except psycopg.Error as error:
-                if not is_transient(error):
-                    raise
-            now = time.monotonic()
-            self._next_look = now + pause_after(now - started, LOOK_SECONDS)
+    def ends_call(
+        self, monitor: Monitor, databases: Sequence[Database], is_final: bool = False
+    ) -> bool:
+        """Call it often, and `is_final` after the tasks stopped: a last job may undo the end."""
+        if not is_final and time.monotonic() < self._next_look:
+            return False
+        started, is_alone, self.ended_by = time.monotonic(), not self._shares, None
+        try:
+            self.stall.note_wait(monitor.waits)
+            self.stall.look(databases, is_alone)
+            if self.stop and self.stop.look(databases, monitor.failures, is_alone):
+                self.ended_by = "failures"
+            elif is_alone and self._free <= 0:
+                self.ended_by = "max_calls"
+            elif is_alone and self.stall.is_reached:
+                self.ended_by = "stall"
+        except psycopg.Error as error:
+            if not is_transient(error):
+                raise
+            self.stall.reset()
+        monitor.note_hold(self.stop.hold if self.stop else None)
+        now = time.monotonic()
+        self._next_look = now + pause_after(now - started, LOOK_SECONDS)
         return self.ended_by is not None
 
     @property
@@ -106,12 +121,3 @@ class Budget:
         if self.max_calls is None:
             return inf
         return self.max_calls - self._spent - sum(self._shares.values())
-
-    def _has_stalled(self, database: Database) -> bool:
-        if self.stall_timeout is None or database.elapsed < self.stall_timeout:
-            return False
-        if not self.ended_by and time.monotonic() < self._next_stall_check:
-            return False
-        self._next_stall_check = time.monotonic() + self.stall_timeout.total_seconds() / 10
-        rows = database.progress(database.since + database.elapsed - self.stall_timeout)
-        return not count(rows, "completed", "failed", "expired")

@@ -50,10 +50,9 @@ class Database:
         self._beating = Client(self.dsn)  # a long count must not delay a heartbeat
         self.inbox = Inbox(self._reading, plan.driver_id)
 
-    @property
-    def elapsed(self) -> timedelta:
-        """The time that has passed after `since`."""
-        return timedelta(seconds=time.monotonic() - self._opened)
+    def time_of(self, moment: float) -> datetime:
+        """The database's time at a moment of `time.monotonic`."""
+        return self.since + timedelta(seconds=moment - self._opened)
 
     def progress(self, since: datetime | None = None, quick: bool = False) -> list[JobProgress]:
         return self._progress(self._reading, since, quick)
@@ -84,6 +83,11 @@ class Database:
 
     def statuses_of(self, job_ids: Sequence[int]) -> dict[int, JobStatus]:
         return {status.job_id: status for status in self._reading.job_statuses(job_ids)}
+
+    def retry_first(self, job_ids: Sequence[int]) -> list[int]:
+        """Puts those that wait for a retry ahead of untried jobs, and returns their ids."""
+        move = self._reading.retry_first
+        return [job for queue in self._plan.queues for job in move(queue, job_ids)]
 
     def failed_attempts(self, start: float, end: float | None) -> list[tuple[str, FailedAttempts]]:
         """With their queues. The period is given in seconds from the start of the call."""

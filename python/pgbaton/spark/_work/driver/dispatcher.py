@@ -19,8 +19,6 @@ from pgbaton.spark._remaining import UNFINISHED, count
 from pgbaton.spark._work.driver.budget import Budget
 from pgbaton.spark._work.driver.database import Database
 from pgbaton.spark._work.driver.demand import Demand
-from pgbaton.spark._work.driver.early_stop import EarlyStop
-from pgbaton.spark._work.driver.forecast import Forecast
 from pgbaton.spark._work.driver.losses import Losses
 from pgbaton.spark._work.driver.monitor import Monitor, State
 from pgbaton.spark._work.driver.starts import Starts
@@ -49,14 +47,11 @@ class Dispatcher:
     most_tasks: int
     deadline: float
     stream: Any
-    stop_after_failures: int | None = None
     budget: Budget = field(default_factory=Budget)
     completed: int = 0
     """As the tasks report it."""
     end_error: str | None = None
     """The first failure at the end of a lifespan."""
-    has_only_failed: bool = False
-    """Whether stop_after_failures has ended the call."""
     _starts: Starts = field(default_factory=Starts)
     _lead_seconds: float = 0.0
     _most_wanted: int = 0
@@ -65,20 +60,16 @@ class Dispatcher:
     def __post_init__(self) -> None:
         self._demands = {database: Demand(self.plan.capacities) for database in self.databases}
         self._losses = Losses(self.databases)
-        self._early_stop = EarlyStop(self.monitor, self.stop_after_failures, self.budget.share)
-        self._forecast = Forecast(self.monitor, self.budget)
 
     def drain(self) -> State:
         """Runs tasks until nothing is left or the deadline has passed; returns the final state."""
         while True:  # jobs may arrive while the tasks stop
             is_streaming, state = self._is_streaming(), self.monitor.state()
             has_work = is_streaming or count(state.rows, *UNFINISHED)
-            if self._early_stop.limit:  # again, since a job may complete while the tasks stop
-                self.monitor.failures.refresh()
-                self.has_only_failed = self._early_stop.is_due(self.completed)
-            if not has_work or time.monotonic() >= self.deadline or self.has_only_failed:
+            self.monitor.failures.refresh()
+            if self.budget.ends_call(self.monitor, self.databases, is_final=True) or not has_work:
                 return state
-            if self.budget.ends_call(self.databases[0]):
+            if time.monotonic() >= self.deadline:
                 return state
             self._run()
 
@@ -115,11 +106,15 @@ class Dispatcher:
             if self.pool.is_session_stopped:
                 raise RuntimeError("the Spark session was stopped before the queues were drained")
             self.pool.placeholder.check()
+            if self.budget.ends_call(self.monitor, self.databases):
+                return
             is_streaming = self._is_streaming()  # first, so that its last jobs are counted
             started, could_start = time.monotonic(), self._has_room()
             demands = [self._demand(database) for database in self.databases]
-            if not is_streaming and all(demand is None for demand in demands):
-                return
+            if all(demand is None for demand in demands):
+                if not is_streaming:
+                    return
+                self.budget.stall.reset()
             pause = pause_after(time.monotonic() - started, CHECK_SECONDS)
             self._start_tasks(max(demand or 0 for demand in demands))  # each serves all databases
             if could_start and not self.pool.active:
@@ -127,12 +122,7 @@ class Dispatcher:
             if not self.pool.active:
                 self.pool.placeholder.hold()
             self.monitor.start_error = self._starts.recent_error(time.monotonic())
-            self.monitor.watch(is_idle=not self.pool.active, is_urgent=bool(self._early_stop.limit))
-            if self._early_stop.is_due(self.completed) or self.budget.ends_call(self.databases[0]):
-                return
-            self.monitor.note_hold(self.budget.hold)
-            if self.plan.is_for_rows:
-                self._forecast.look()
+            self.monitor.watch(not self.pool.active, self.budget.is_urgent(self.monitor))
             self._collect(min(pause, self.deadline - time.monotonic()))
 
     def _start_tasks(self, wanted: int) -> None:
@@ -164,6 +154,7 @@ class Dispatcher:
         except psycopg.Error as error:
             if not is_transient(error):
                 raise
+            self.budget.stall.reset()
             return 0  # the heartbeat logs an outage
         return tasks if count(rows, *UNFINISHED) else None
 

@@ -67,6 +67,8 @@ class Monitor:
         self.failures = Failures(databases, is_brief=plan.is_for_rows)
         self.start_error: str | None = None
         """Why ready jobs wait, while workers cannot start."""
+        self.waits: set[str] = set()
+        """The kinds of reasons why no task runs; empty while one does."""
         self._plan = plan
         self._databases = databases
         self._next_watch = 0.0
@@ -100,7 +102,9 @@ class Monitor:
             for database in self._databases:
                 self.note(database.inbox.take())
             self.failures.refresh()
-            for reason in self.state(with_history=False).waiting_for if is_idle else ():
+            reasons = self.state(with_history=False).waiting_for if is_idle else []
+            self.waits = {each.kind for each in reasons}
+            for reason in reasons:
                 if reason.is_unexpected or (
                     self._plan.is_for_rows and reason.kind == "queue pause"
                 ):

@@ -51,7 +51,7 @@ class Exit:
 
 
 Lifespan = Literal["opened", "closing", "closed"]
-Message = Exit | Notice | Usage | Lifespan | dict[int, Any] | Literal["busy", "idle", "kept"]
+Message = Exit | Notice | Usage | Lifespan | dict[int, Any] | Literal["busy", "idle"]
 """From the child. A dict has additions to accumulators, and a Usage what is new."""
 
 

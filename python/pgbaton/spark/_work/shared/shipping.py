@@ -23,7 +23,7 @@ from typing import Any, TypeAliasType
 
 import pyspark
 from pyspark import TaskContext, cloudpickle
-from pyspark.accumulators import Accumulator, _accumulatorRegistry
+from pyspark.accumulators import Accumulator
 from pyspark.sql import SparkSession
 
 from pgbaton._runtime.logs.setup import LogSetup
@@ -119,12 +119,6 @@ def _broadcast_state(variable: Any) -> dict[str, Any]:
     return {"_path": variable._path, "kept_path": f"/proc/{os.getpid()}/fd/{descriptor}"}
 
 
-def forget_shared_variables() -> None:
-    """Between two tasks of one process."""
-    _accumulatorRegistry.clear()
-    sys.modules[Broadcast.__module__]._broadcastRegistry.clear()
-
-
 class _Pickler(cloudpickle.CloudPickler):
     def __init__(self, file: io.BytesIO) -> None:
         super().__init__(file)
@@ -199,14 +193,12 @@ class TaskState:
     context: dict[str, Any]
     files: str
     logging: LogSetup | None = None
-    daemon: int = 0
-    """The process that starts the executor's Python workers; 0 if it is gone."""
 
     @classmethod
     def capture(cls, partition_id: int) -> TaskState:
         """Each task is a Spark job of its own, in which Spark's partition id is always 0."""
         context = vars(TaskContext.get()) | {"_partitionId": partition_id}
-        return cls(context, pyspark.SparkFiles.getRootDirectory(), LogSetup.capture(), _daemon())
+        return cls(context, pyspark.SparkFiles.getRootDirectory(), LogSetup.capture())
 
     def working_folder(self) -> Path:
         """That of this process, unless it was deleted.
@@ -220,19 +212,9 @@ class TaskState:
         return files if files.is_absolute() and files.is_dir() else Path(os.sep)
 
     def restore(self) -> None:
-        with suppress(OSError):  # a process that was kept may have outlived its folder
-            os.chdir(self.working_folder())
         vars(TaskContext._getOrCreate()).update(self.context)
         pyspark.SparkFiles._root_directory = self.files
         pyspark.SparkFiles._is_running_on_worker = True
-
-
-def _daemon() -> int:
-    """Spark's daemon, or without one the JVM. What adopts an orphan is in another process group."""
-    with suppress(OSError):
-        if os.getpgid(parent := os.getppid()) == os.getpgrp():
-            return parent
-    return 0
 
 
 class Accumulators:

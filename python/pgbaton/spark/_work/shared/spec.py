@@ -32,6 +32,8 @@ ONE_AT_A_TIME = {
     "key_batch_size": 1,
 }
 LISTS_OF_ONE = {"max_size": 1, "max_wait": None, "key_batches": False}
+OF_HANDLER = ("rules", "max_wait", "key_batches")
+"""The settings that go to `Worker.handler` or `Worker.batch_handler`."""
 LIFESPAN_ADVICE = "pass a function without parameters that opens the client and yields it"
 
 
@@ -133,10 +135,11 @@ class WorkerSpec:
             worker.add(self._configured(self.handler))
         else:
             register = worker.batch_handler if self.is_batch else worker.handler
+            removals: dict[str, Any] = {**handler_options, "job_type": REMOVED}
             for queue in self.queues:
                 register(queue, **handler_options)(self.handler)
                 if self.on_removed is not None:
-                    register(queue, **handler_options | {"job_type": REMOVED})(self.on_removed)
+                    register(queue, **removals)(self.on_removed)
         if self.lifespan is not None:
             worker.lifespan(self.lifespan)
         return worker
@@ -165,11 +168,12 @@ class WorkerSpec:
 
 def check_option_names(function: Callable[..., Any], options: Mapping[str, Any]) -> None:
     """Raises TypeError for a keyword that neither the function nor Worker takes."""
-    of_worker = inspect.signature(Worker).parameters
+    of_worker = [*inspect.signature(Worker).parameters, *OF_HANDLER]
     for name in options:
         if name not in of_worker:
             known = [*inspect.signature(function).parameters, *of_worker]
             similar = ["tasks"] if name == "partitions" else get_close_matches(name, known, 1, 0.8)
+            similar = ["max_size"] if name == "batch" else similar
             advice = f"pass {similar[0]}" if similar else "docs/spark-process.md lists them"
             raise TypeError(f"{function.__name__}() has no option {name!r}: {advice}")
 

@@ -17,7 +17,7 @@ from pgbaton.spark._work.shared.protocol import command
 from pgbaton.spark._work.shared.shipping import TaskState
 
 _servers: list[ForkServer] = []
-"""The last one is in use. All end with this process, unless they have programs to end."""
+"""The last one is in use. All end with this process."""
 
 
 class ForkedProcess:
@@ -59,12 +59,12 @@ class ForkedProcess:
 class ForkServer:
     """An interpreter that has imported pgbaton and PySpark, and none of the user's modules."""
 
-    def __init__(self, setting: object, folder: Path, daemon: int) -> None:
+    def __init__(self, setting: object, folder: Path) -> None:
         self.setting = setting
         self.requests, theirs = socket.socketpair()
         with theirs:
             self.process = subprocess.Popen(
-                command("fork_server", [theirs.fileno(), daemon], module_path()),
+                command("fork_server", [theirs.fileno()], module_path()),
                 stdin=subprocess.DEVNULL,
                 pass_fds=[theirs.fileno()],
                 cwd=folder,
@@ -108,7 +108,7 @@ def _server(task: TaskState) -> ForkServer:
     """A new one if a new interpreter would differ from the forks of the last."""
     folder = task.working_folder()  # by its inode too, since Spark may have made it again
     files = [each.st_ino for each in (os.fstat(1), os.fstat(2), folder.stat())]
-    setting = (list(module_path()), _environment(), folder, _memory_limit(), files, task.daemon)
+    setting = (list(module_path()), _environment(), folder, _memory_limit(), files)
     for server in list(_servers):
         has_ended = server.process.poll() is not None
         if has_ended or server.setting != setting:
@@ -117,7 +117,7 @@ def _server(task: TaskState) -> ForkServer:
         if has_ended:
             _servers.remove(server)
     if not _servers or _servers[-1].setting is None:
-        _servers.append(ForkServer(setting, folder, task.daemon))
+        _servers.append(ForkServer(setting, folder))
     return _servers[-1]
 
 

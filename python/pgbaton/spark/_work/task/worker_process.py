@@ -8,7 +8,6 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from math import inf
-from multiprocessing.connection import Connection
 
 from pyspark import cloudpickle
 
@@ -16,7 +15,7 @@ from pgbaton.spark._work.shared.notices import Notice
 from pgbaton.spark._work.shared.plan import LEAD
 from pgbaton.spark._work.shared.protocol import CRASH, Assignment, Exit, Message, Request
 from pgbaton.spark._work.shared.usage import Usage
-from pgbaton.spark._work.task.forks import ForkedProcess, fork, module_path
+from pgbaton.spark._work.task.forks import fork
 
 LEAST_IDLE_SECONDS = 2.0
 """A start also costs a Spark job and what lifespan does, such as a login."""
@@ -26,9 +25,6 @@ BUSY_SECONDS = 0.5
 SLOW_START = (
     "its imports or the start of lifespan had not finished. Give calls such as a login a timeout"
 )
-
-_kept: list[tuple[ForkedProcess, Connection]] = []
-"""Those whose threads still had work. Later tasks use them, and they end with this process."""
 
 
 class WorkerProcess:
@@ -42,14 +38,9 @@ class WorkerProcess:
         self._started = time.monotonic()
         self._ready_at: float | None = None
         self._idle_since = self._retire_at = inf
-        self._has_opened = self._is_closing = self._is_kept = self._is_killed = False
+        self._has_opened = self._is_closing = self._is_killed = False
         self._said: Exit | None = None
-        _kept[:] = [each for each in _kept if each[0].poll() is None]
-        if _kept:
-            self._process, self.pipe = _kept.pop()
-            self.send(module_path())
-        else:
-            self._process, self.pipe = fork(assignment.task)
+        self._process, self.pipe = fork(assignment.task)
         self.send(assignment)
 
     @property
@@ -77,8 +68,7 @@ class WorkerProcess:
         self._retire_at = min(self._retire_at, now + BUSY_SECONDS) if is_far else inf
         return now >= self._retire_at
 
-    def send(self, message: Assignment | Request | list[str]) -> None:
-        """A list is the module path for the next assignment."""
+    def send(self, message: Assignment | Request) -> None:
         with suppress(OSError):  # poll tells why it is gone
             self.pipe.send_bytes(cloudpickle.dumps(message))
 
@@ -104,13 +94,9 @@ class WorkerProcess:
         with suppress(EOFError, OSError):
             while self.pipe.poll() and time.monotonic() < until:
                 self._note(self.pipe.recv())
-        if self._is_kept or code is not None:
-            self._process.logs.drain()
-        if self._is_kept:
-            _kept.append((self._process, self.pipe))
-            return self._said
         if code is None:
             return None
+        self._process.logs.drain()
         self.close()
         if self._said is not None:
             return self._said
@@ -130,8 +116,6 @@ class WorkerProcess:
             self._on_notice(message)
         elif isinstance(message, Usage):
             self.usage.add(message)
-        elif message == "kept":
-            self._is_kept = True
         elif isinstance(message, dict):
             for number, term in message.items():
                 self._accumulators[number].add(term)

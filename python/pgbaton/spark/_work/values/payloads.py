@@ -15,6 +15,7 @@ from psycopg.abc import Buffer
 from pyspark.sql.types import ArrayType, BooleanType, DataType, IntegralType, MapType, StructType
 
 from pgbaton._client.calls import JsonbLoader
+from pgbaton._serde.digits import SAFE_LENGTH
 from pgbaton.spark._field_names import by_field
 from pgbaton.spark._work.values.results import result_text
 
@@ -34,11 +35,26 @@ _JSON_TYPES = {
 class DecimalLoader(JsonbLoader):
     """Reads fractions as Decimal, so that they keep their digits."""
 
+    decoder = _DECODER
+
     def load(self, data: Buffer) -> Any:
         try:
-            return _DECODER.decode(str(data[1:], self._encoding))
+            return self.decoder.raw_decode(str(data[1:], self._encoding))[0]
         except ValueError, RecursionError:
             return super().load(data)
+
+
+def _exact(text: str) -> float | Decimal:
+    number = float(text)
+    if len(text) <= SAFE_LENGTH or (short := repr(number)) == text:
+        return number
+    return number if Decimal(short) == (exact := Decimal(text)) else exact
+
+
+class ExactLoader(DecimalLoader):
+    """Reads a fraction as Decimal only if a float would lose digits."""
+
+    decoder = json.JSONDecoder(parse_float=_exact)
 
 
 class Mismatch(Exception):
@@ -91,7 +107,7 @@ def _untyped(value: Any) -> Any:
         return {name: _untyped(one) for name, one in value.items()}
     if isinstance(value, list):
         return [_untyped(one) for one in value]
-    return float(value) if isinstance(value, Decimal) else value
+    return _exact(f"{value:f}") if isinstance(value, Decimal) else value
 
 
 def _integer(value: Any) -> int:

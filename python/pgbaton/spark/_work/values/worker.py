@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -15,9 +16,9 @@ from pgbaton._runtime.handlers.coding import Coding, refuse_result, set_payload
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import NOT_AWAITED, Fail, Retry
 from pgbaton._serde.json_text import JsonText
-from pgbaton._util.text import quoted
 from pgbaton._worker_internals import WorkerInternals
-from pgbaton.spark._work.values.payloads import DecimalLoader, Mismatch, typed
+from pgbaton.spark._work.values.list_keys import check_keys, prepare_list
+from pgbaton.spark._work.values.payloads import DecimalLoader, ExactLoader, Mismatch, typed
 from pgbaton.spark._work.values.results import encoded, frame_as_dict, result_text
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
@@ -26,6 +27,7 @@ Caller = Callable[[Callable[[Any], Any], Any], Any]
 """Calls a plain handler with its job."""
 ResultCheck = Callable[[str | None], str | None]
 """Says what is wrong with the JSON text of a result, which then fails its attempt."""
+LEFT_OUT = "the handler gave no result: it left the row out of the dict that it returned"
 REMOVED = "removed"
 """The job type of a row that has left its table."""
 
@@ -57,7 +59,7 @@ class SparkWorker(Worker):
             lambda own: SparkCoding(own.encode, own.decode, payload_type, rows),
             partial(_function_of, task_caller),
             keep_retry_stacks=True,
-            jsonb_loader=internals.settings.jsonb_loader if payload_type is None else DecimalLoader,
+            jsonb_loader=ExactLoader if payload_type is None else DecimalLoader,
         )
 
 
@@ -88,16 +90,20 @@ class SparkCoding(Coding):
             raise Retry(fault)
         return text or JsonText("null")
 
-    def list_results(self, returned: object, ids: Collection[int]) -> object:
+    def list_length(self, jobs: list[RunningJob], stack: ExitStack) -> int:
+        return prepare_list(jobs, stack)
+
+    def list_results(self, returned: object, jobs: Mapping[int, RunningJob]) -> object:
         try:
-            returned = frame_as_dict(returned, ids)
-            if self.rows is not None and isinstance(returned, Mapping):
-                _check_keys(returned, ids)
+            returned = frame_as_dict(returned, jobs)
         except Exception as error:
             refuse_result(error)
-        if self.rows is not None and isinstance(returned, Mapping | None):
-            return {**dict.fromkeys(ids), **(returned or {})}  # so that each job is checked
-        return returned
+        if isinstance(returned, Mapping):
+            check_keys(returned, jobs)
+        if self.rows is None or not isinstance(returned, Mapping | None):
+            return returned
+        may_lack = returned is None or any(job.job_type == REMOVED for job in jobs.values())
+        return {**dict.fromkeys(jobs, None if may_lack else Retry(LEFT_OUT)), **(returned or {})}
 
     def _text(self, result: Any) -> str:
         if inspect.iscoroutine(result):
@@ -117,12 +123,6 @@ class SparkCoding(Coding):
             except Mismatch as error:
                 raise Fail(f"{error}: correct payload_schema, and retry the job") from None
         return super()._decoded(job)
-
-
-def _check_keys(results: Mapping[Any, Any], ids: Collection[int]) -> None:
-    for key in results:
-        if key not in ids:
-            raise ValueError(f"its key {quoted(key)} is not the job.id of a job in the list")
 
 
 @dataclass(frozen=True)
