@@ -22,8 +22,10 @@ declare
     v_lane_id integer;
     v_waits jsonb[];
 begin
-    select a.queue, a.priority, a.job_type, a.tags, a.run_id, a.part, a.parts into v_first from added as a limit 1;
-    if not found then
+    select a.queue, a.priority, a.job_type, a.tags, a.run_id, a.part, a.parts, a.inserted_at into v_first
+    from added as a limit 1;
+    -- No rows, or those of a dump, which are jobs already.
+    if v_first.inserted_at is distinct from statement_timestamp() then
         return null;
     end if;
     -- In most statements all rows have the same lane and part, and no order_no. They need no further pass.

@@ -59,12 +59,17 @@ select
     null::bytea as packed_after,
     null::bytea as packed_on_failed,
     null::bytea as packed_expires_at,
-    null::bytea as packed_expires_in
+    null::bytea as packed_expires_in,
+    null::bytea as packed_order_no,
+    null::text as attempt,
+    null::boolean as sets_aside
 where false;
 comment on view pgbaton.spark_inbox is
 'spark_stage for clients that can only insert, such as the JDBC writer of Spark: each row is a chunk of jobs. The view
 is always empty. The write begins with an empty spark_stage of part -1 and ends with spark_commit, both with write_id.
 first_row: the number of the chunk''s first job in its part, from 1. A chunk may be sent more than once.
+attempt: instead of write_id, for a client that passes attempts to spark_commit.
+sets_aside: bad rows are kept for spark_bad_rows, and the others are staged.
 The packed columns hold the UTF-8 text of each job''s value, with byte 1 as an escape: followed by "," it ends a value,
 by "n" it is null, and by "e" it is byte 1 itself. run_at and expires_at are in microseconds since 1970, and expires_in
 in seconds; tags and after are array literals. Only packed_payload is required.';

@@ -15,7 +15,8 @@ create unlogged table pgbaton.inbox_row (
     tags text[] default '{}',
     payload jsonb default '{}',
     after bigint[],
-    on_failed text
+    on_failed text,
+    inserted_at timestamptz default statement_timestamp()
 );
 comment on table pgbaton.inbox_row is
 'Rows inserted through the view enqueue_inbox. A trigger turns them into jobs in the same transaction, and
@@ -34,6 +35,7 @@ comment on column pgbaton.inbox_row.tags is 'As in enqueue_job.';
 comment on column pgbaton.inbox_row.payload is 'As in enqueue_job.';
 comment on column pgbaton.inbox_row.after is 'As in enqueue_job.';
 comment on column pgbaton.inbox_row.on_failed is 'As in enqueue_job.';
+comment on column pgbaton.inbox_row.inserted_at is 'Tells a new row from one that is restored from a dump.';
 
 -- Not compressed here: a large payload is compressed once, when it is stored in job.
 alter table pgbaton.inbox_row alter column payload set storage external;
@@ -66,6 +68,7 @@ create unlogged table pgbaton.spark_chunk (
     write_id uuid,
     expires_ats timestamptz[],
     expires_ins interval[],
+    bad_rows jsonb[],
     constraint spark_chunk_pkey primary key (attempt, chunk_no)
 );
 comment on table pgbaton.spark_chunk is
@@ -102,6 +105,7 @@ comment on column pgbaton.spark_chunk.waits is
 comment on column pgbaton.spark_chunk.write_id is 'The execution of the run that staged it, if the caller gave one.';
 comment on column pgbaton.spark_chunk.expires_ats is 'The deadline of each job; null for none.';
 comment on column pgbaton.spark_chunk.expires_ins is 'The same as a duration from the due time; null for none.';
+comment on column pgbaton.spark_chunk.bad_rows is 'Rows that were set aside, for spark_bad_rows; not counted in jobs.';
 
 -- Written once and read once: compression would cost more than it saves.
 alter table pgbaton.spark_chunk

@@ -1,5 +1,5 @@
 -- Jobs are user data: without this pg_dump would leave them, and the counters of their ids, behind.
--- Not the unlogged inbox: its rows are jobs already, and a restore would enqueue them again.
+-- Not the unlogged inbox: its rows are jobs already.
 do $$
 declare
     v_relation regclass;

@@ -19,11 +19,12 @@ begin
         min(n.part) filter (where n.part >= 0 and n.chunk_no <> n.next_row)
     into attempts, jobs, v_is_intact, v_bad_part
     from (
-        select d.*, lag(d.chunk_no + d.jobs, 1, 1) over (partition by d.part order by d.chunk_no) as next_row
+        select d.*, lag(d.chunk_no + d.size, 1, 1) over (partition by d.part order by d.chunk_no) as next_row
         from (
             -- Copies that differ both remain, and so break the numbering.
             select distinct on (c.part, c.chunk_no, c.jobs, c.digest)
-                c.attempt, c.part, c.chunk_no, c.jobs, c.staged_at
+                c.attempt, c.part, c.chunk_no, c.jobs, c.staged_at,
+                c.jobs + coalesce(cardinality(c.bad_rows), 0) as size
             from pgbaton.spark_chunk as c
             where c.run_id = _choose_chunks.run_id and c.write_id = _choose_chunks.write_id
                 and (allowed is null or c.queue_id = any (allowed))

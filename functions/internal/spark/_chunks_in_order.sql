@@ -25,7 +25,7 @@ begin
         array_agg(r.run_at order by r.n), array_agg(r.dedup_id order by r.n), null::bigint[],
         case when count(r.wait) > 0 then array_agg(r.wait order by r.n) end, null::uuid,
         case when count(r.expires_at) > 0 then array_agg(r.expires_at order by r.n) end,
-        case when count(r.expires_in) > 0 then array_agg(r.expires_in order by r.n) end
+        case when count(r.expires_in) > 0 then array_agg(r.expires_in order by r.n) end, null::jsonb[]
     from (
         select
             c.attempt, c.staged_at, c.run_id, u.*,

@@ -18,6 +18,7 @@ declare
     v_segment record;
     v_ranges record;
 begin
+    v_piece.bad_rows := null;
     -- Makes each array start at 1, and fetches it only once.
     chunk.payloads := chunk.payloads[:];
     chunk.singleton_keys := chunk.singleton_keys[:];

@@ -23,6 +23,7 @@ begin
     v_chunk.dedup_ids := pgbaton._unpack(packed[7]);
     v_chunk.expires_ats := pgbaton._unpack_times(packed[10]);
     v_chunk.expires_ins := pgbaton._unpack(packed[11])::interval[];
+    v_chunk.order_nos := pgbaton._unpack(packed[12])::bigint[];
     v_chunk.waits := pgbaton._check_chunk(queue, v_chunk, pgbaton._unpack(packed[8]), pgbaton._unpack(packed[9]));
     return v_chunk;
 end;

@@ -10,20 +10,19 @@ from pgbaton._util.extras import extra
 
 with extra("spark"):
     from pgbaton.spark._datasource import register
-    from pgbaton.spark._jdbc import jar_path, jdbc_options
+    from pgbaton.spark._jdbc import jdbc_options
     from pgbaton.spark._map.map_rows import map_rows
     from pgbaton.spark._read.history import read_blocked, read_history
     from pgbaton.spark._read.snapshot import Snapshot, snapshot
     from pgbaton.spark._runs import ErrorCount, RunReport, outcomes, run_report, wait
     from pgbaton.spark._work.claim.held_jobs import Claim, Settled, claim
     from pgbaton.spark._work.process import Processed, TooManyFailures, process
-    from pgbaton.spark._write.enqueue import Enqueued, Part, enqueue, foreach_batch
+    from pgbaton.spark._write.enqueue import Enqueued, enqueue, foreach_batch
 
 __all__ = [
     "Claim",
     "Enqueued",
     "ErrorCount",
-    "Part",
     "Processed",
     "RunReport",
     "Settled",
@@ -32,7 +31,6 @@ __all__ = [
     "claim",
     "enqueue",
     "foreach_batch",
-    "jar_path",
     "jdbc_options",
     "map_rows",
     "outcomes",

@@ -14,16 +14,15 @@ from pyspark.errors import PySparkException
 
 from pgbaton._connection.loss import is_connection_lost
 from pgbaton.spark._compat import Py4JError
+from pgbaton.spark._row_errors import raise_refusal
 
 # Encodes a refusal as text, which is all that Spark passes on.
 _MARK = re.compile(
     r"\[pgbaton (\w{5})\] (.*?)(?: \[hint: (.*?)\])?(?: \[row (\d+) of (\d+)\])? \[end\]", re.DOTALL
 )
 _MISSING = re.compile(r"No module named '(pgbaton|psycopg|psycopg_binary|pyarrow|numpy)\b")
-BAD_ARGUMENT = "22023"
-# Errors caused by a row, besides data exceptions: an unknown dependency, a missing key, an
-# oversized payload.
-OF_A_ROW = {"PB002", "PB005", "PB011"}
+# How the view spark_inbox names a bad row.
+BAD_ROW = re.compile(r"(.*) \(SQLSTATE (\w{5}), row (\d+) of partition (\d+)\)", re.DOTALL)
 CONNECTION_FAILURE = "08006"
 CANCELLED = re.compile(r"SPARK_JOB_CANCELLED|OPERATION_CANCELED|Job \d+ cancelled")
 # The prefix of a message that names a row of the statement.
@@ -55,6 +54,7 @@ def plain_errors() -> Iterator[None]:
         raise
     except (Refused, PySparkException, Py4JError) as error:
         text = str(error)
+        raise_refusal(text)
         if refusal := Refusal.in_text(text):
             refusal.throw()
         if missing := _MISSING.search(text):
@@ -102,16 +102,20 @@ class Refusal:
     hint: str | None = None
     place: Place | None = None
 
-    @property
-    def is_of_a_row(self) -> bool:
-        """Whether the other rows would be accepted without the bad one."""
-        return self.sqlstate[:2] == "22" or self.sqlstate in OF_A_ROW
-
     @classmethod
     def of(cls, error: psycopg.Error) -> Refusal:
         message = error.diag.message_primary or str(error).splitlines()[0]
-        state = error.sqlstate or CONNECTION_FAILURE
-        return cls(state, in_our_words(state, message), error.diag.message_hint)
+        return cls.said(error.sqlstate or CONNECTION_FAILURE, message, error.diag.message_hint)
+
+    @classmethod
+    def said(cls, sqlstate: str, message: str, hint: str | None = None) -> Refusal:
+        """From an error of the database, whose message may name a row."""
+        found = BAD_ROW.match(message)
+        if found is None:
+            return cls(sqlstate, in_our_words(sqlstate, message), hint or None)
+        message, sqlstate, row, part = found.groups()
+        refusal = cls.said(sqlstate, message, hint).unnumbered()
+        return replace(refusal, place=Place(int(row), int(part)))
 
     @classmethod
     def in_text(cls, text: str) -> Refusal | None:
@@ -170,6 +174,8 @@ def in_our_words(sqlstate: str | None, message: str, json_column: str = "payload
         return f'column "{json_column}" holds text that is not JSON'
     if sqlstate == "22P05":
         return f'column "{json_column}" holds \\u0000, which PostgreSQL cannot store'
+    if _NOT_TEXT.search(message):
+        return message
     if sqlstate == "22021" and "0x00" in message:
         return "a text holds a NUL character, which PostgreSQL cannot store"
     if sqlstate == "22021":

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 from pathlib import Path
 
 from pyspark.errors import PySparkException
@@ -12,7 +11,7 @@ from pyspark.sql import DataFrame, SparkSession
 from pgbaton._packaging.debian import jdbc_jar
 from pgbaton.spark._compat import Py4JError, Py4JJavaError
 from pgbaton.spark._dsn import Target
-from pgbaton.spark._errors import Place, Refusal, RowRefused, in_our_words
+from pgbaton.spark._errors import Refusal, RowRefused
 
 DRIVER = "org.postgresql.Driver"
 COORDINATES = "org.postgresql:postgresql:42.7.14"
@@ -27,8 +26,6 @@ BATCH_SIZE = "1024"
 UNPREPARED = {"prepareThreshold": "0"}
 INVALID_AUTHORIZATION = "28"  # a class of SQLSTATEs
 WRITE_ATTEMPTS = 3
-# How the view spark_inbox names a bad row.
-BAD_ROW = re.compile(r"(.*) \(SQLSTATE (\w{5}), row (\d+) of partition (\d+)\)", re.DOTALL)
 
 
 def obstacle(spark: SparkSession, target: Target) -> str | None:
@@ -50,6 +47,17 @@ def obstacle(spark: SparkSession, target: Target) -> str | None:
         settings = ", ".join(sorted(target.options))
         said = error.java_exception.getMessage()
         return f"JDBC cannot connect with {settings or 'this DSN'}: {said}"
+    return None
+
+
+def remote_obstacle(spark: SparkSession, target: Target) -> str | None:
+    """The same as `obstacle` for Spark Connect, whose server is asked to connect."""
+    if found := target.jdbc_obstacle():
+        return found
+    try:
+        _ = spark.read.format("jdbc").options(**options(target), query="select 1").load().schema
+    except PySparkException as error:
+        return f"the server of Spark Connect cannot use JDBC: {str(error).splitlines()[0]}"
     return None
 
 
@@ -78,25 +86,6 @@ def load_driver(spark: SparkSession) -> str | None:
 def is_connect(spark: SparkSession) -> bool:
     """Whether the session is one of Spark Connect, without a JVM of its own."""
     return type(spark).__module__.startswith("pyspark.sql.connect")
-
-
-def jar_path() -> str:
-    """Where the JDBC driver of PostgreSQL is on this machine, for `spark.jars`.
-
-    That of PGBATON_JDBC_JAR, else the one that Debian's libpostgresql-jdbc-java installs, else the
-    one that `pgbaton demo` downloaded.
-
-    Returns:
-        str: path of the jar.
-
-    Raises:
-        FileNotFoundError: there is none; the message says how to get one.
-        ValueError: PGBATON_JDBC_JAR names a file that does not exist.
-    """
-    jar = find_jar()
-    if jar is None:
-        raise FileNotFoundError(f"no PostgreSQL JDBC driver: {HOW_TO_GET_ONE}")
-    return str(jar)
 
 
 def find_jar() -> Path | None:
@@ -184,17 +173,8 @@ def _refusal(error: Py4JJavaError | PySparkException) -> Refusal | None:
         if cause.getClass().getName() == "org.postgresql.util.PSQLException":
             said = cause.getServerErrorMessage()
             message, hint = (said or cause).getMessage(), said and said.getHint()
-            state = cause.getSQLState() or ""
-            return _bad_row(message, hint) or Refusal(state, in_our_words(state, message), hint)
+            return Refusal.said(cause.getSQLState() or "", message, hint)
         cause = cause.getCause()
     # Spark Connect passes on the text alone.
-    return _bad_row(str(error).partition("ERROR: ")[2].partition("\n")[0], None)
-
-
-def _bad_row(text: str, hint: str | None) -> Refusal | None:
-    found = BAD_ROW.match(text)
-    if found is None:
-        return None
-    message, state, row, part = found.groups()
-    place = Place(int(row), int(part))
-    return Refusal(state, in_our_words(state, message), hint, place).unnumbered()
+    refusal = Refusal.said("", str(error).partition("ERROR: ")[2].partition("\n")[0])
+    return refusal if refusal.place else None

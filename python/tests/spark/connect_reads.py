@@ -21,7 +21,6 @@ from pgbaton.errors import UnknownQueue
 from pgbaton.spark import (
     claim,
     enqueue,
-    jar_path,
     jdbc_options,
     map_rows,
     process,
@@ -30,6 +29,7 @@ from pgbaton.spark import (
     register,
     snapshot,
 )
+from pgbaton.spark._jdbc import find_jar
 
 
 def main(dsn: str, empty_dsn: str, folder: str) -> dict[str, Any]:
@@ -40,7 +40,7 @@ def main(dsn: str, empty_dsn: str, folder: str) -> dict[str, Any]:
     os.environ["PYSPARK_PYTHON"] = sys.executable
     os.environ["SPARK_LOCAL_HOSTNAME"] = "localhost"
     with java_for_spark():
-        builder = SparkSession.builder.remote("local[2]").config("spark.jars", jar_path())
+        builder = SparkSession.builder.remote("local[2]").config("spark.jars", str(find_jar()))
         spark = builder.config("spark.sql.session.timeZone", "America/New_York").getOrCreate()
         enqueued = enqueued_twice(spark, empty_dsn)
         register(spark)
@@ -77,12 +77,12 @@ def main(dsn: str, empty_dsn: str, folder: str) -> dict[str, Any]:
 def enqueued_twice(spark: SparkSession, dsn: str) -> dict[str, Any]:
     """What becomes of a run and of its repetition, and what a wrong queue says."""
     counts = []
-    for method in ("jdbc", None):
+    for method in (None, "datasource"):
         order = (-F.col("step")).desc()
         done = enqueue(
             steps(spark), dsn, "orders", key="k", order_by=order, run_id="night", method=method
         )
-        counts.append((done.inserted, done.already))
+        counts.append((done.inserted, done.already, done.method))
     refusal = ""
     try:
         enqueue(steps(spark), dsn, "nope")

@@ -8,7 +8,7 @@ from typing import Any
 
 import psycopg
 import pytest
-from internals import payloads_by_key
+from internals import payloads_by_key, staged_chunks
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
 from sampling import sampled
@@ -72,8 +72,8 @@ def test_invalid_payload_key_dedup_or_job_type_error_identifies_the_row(
     for name, bad, message in (
         ("payload", None, "payload.* null"),
         ("key", "", "key"),
-        ("dedup", "\0", "NUL"),
-        ("job_type", "a\0", "NUL"),
+        ("dedup", "\0", '"dedup_id" holds a NUL'),
+        ("job_type", "a\0", '"job_type" holds a NUL'),
     ):
         df = spark.range(0, 50, 1, 1).selectExpr(
             "id as n", "'k' as key", "'1' as payload", "concat('d', id) as dedup", "'t' as job_type"
@@ -94,7 +94,7 @@ REFUSED = [
     ("tags", "array('a', '')", "array('a')", "tag 2 is empty"),
     ("tags", "transform(sequence(1, 9), n -> repeat(n, 200))", "array('a')", "together are above"),
     ("tags", "null", "array('a')", "tags has a null entry"),
-    ("run_at", "timestamp'+12345-01-01 00:00:00'", "timestamp'1850-01-01 00:00:00'", "1 to 9999"),
+    ("run_at", "timestamp'+12345-01-01 00:00:00'", "timestamp'1850-01-01 00:00:00'", "at is 123"),
     ("dedup_id", "''", "concat('d', n)", "dedup_id is blank or longer"),
     ("dedup_id", "repeat('d', 1025)", "concat('d', n)", "dedup_id is blank or longer"),
     ("singleton_key", "repeat('k', 1025)", "'k'", "singleton_key is empty or longer"),
@@ -163,8 +163,9 @@ def test_postgresql_decides_which_json_payloads_are_valid(
 
 
 def test_repeating_a_run_duplicates_neither_good_nor_bad_rows(
-    spark: SparkSession, dsn: str, conn: Conn, aside: str
+    spark: SparkSession, dsn: str, conn: Conn, aside: str, method: str
 ) -> None:
+    conn.execute("select pgbaton.update_queue('orders', on_exhausted => 'continue')")
     bad = {0: "{", 1: "\0", 149: '"\\u0000"', 299: "…"}
     df = rows(spark, bad).withColumn("k", F.when(F.col("n") != 200, F.col("k")))
     for again in (False, True):
@@ -173,7 +174,7 @@ def test_repeating_a_run_duplicates_neither_good_nor_bad_rows(
             partitions=2, on_bad_rows="aside", bad_rows_queue=aside,
         )  # fmt: skip
         assert (done.inserted, done.already, done.aside) == ((0, 295, 0) if again else (295, 0, 5))
-        assert done.method == "datasource"
+        assert done.method == method
     numbers = [payload["n"] for payload in payloads(conn, "orders")]
     assert sorted(numbers) == [n for n in range(300) if n not in bad and n != 200]
     found = {each["columns"]["payload"]: each for each in payloads(conn, aside)}
@@ -184,6 +185,26 @@ def test_repeating_a_run_duplicates_neither_good_nor_bad_rows(
     assert found['{"n": 200}']["sqlstate"] == "PB005"
     keys = [[each["n"] for each in jobs] for jobs in payloads_by_key(conn, "orders").values()]
     assert all(numbers == sorted(numbers) for numbers in keys)
+
+
+def test_no_job_passes_a_bad_row_of_its_key(spark, dsn, conn, aside):
+    df = rows(spark, {12: "{"})
+    options = {"on_bad_rows": "aside", "bad_rows_queue": aside}
+    write = foreach_batch("orders", dsn, "s", key="k", payload="p", partitions=1, **options)
+    with pytest.raises(
+        psycopg.DataError, match=r"not JSON \(row \d+ .*'k5'\).*cannot be set aside"
+    ):
+        write(df, 0)
+    register(spark)
+    writer = df.selectExpr("p as payload", "k as singleton_key").write.format("pgbaton")
+    with pytest.raises(Exception, match="cannot be set aside"):
+        writer.mode("append").options(dsn=dsn, queue="orders", **options).save()
+    assert payloads(conn, "orders") == payloads(conn, aside) == staged_chunks(conn) == []
+    # A batch that was committed without the row is no obstacle to its stream.
+    conn.execute("select pgbaton.update_queue('orders', on_exhausted => 'continue')")
+    assert write(df, 0).aside == 1
+    conn.execute("select pgbaton.update_queue('orders', on_exhausted => 'block')")
+    assert write(df, 0).already == 299
 
 
 REJECTS = (
@@ -240,10 +261,6 @@ def test_nothing_is_put_into_a_table_when_the_run_fails(
     )
     with pytest.raises(psycopg.Error, match="not now"):
         enqueue(some, dsn, "mail", bad_rows_table="public.rejects", **options)
-    conn.execute("drop trigger refuse on public.rejects")
-    large = spark.range(0, 1800, 1, 1).selectExpr("repeat('x', 10000) as p")
-    with pytest.raises(psycopg.Error, match="longer than 16,777,216 characters"):
-        enqueue(large, dsn, "mail", bad_rows_table="public.rejects", **options)
     assert rejects(conn) == []
     assert payloads(conn, "mail") == []
 
@@ -251,7 +268,7 @@ def test_nothing_is_put_into_a_table_when_the_run_fails(
 @pytest.mark.parametrize("place", [{"bad_rows_queue": "aside"}, {"bad_rows_table": "re%sjects"}])
 def test_two_queues_share_a_run_id_and_a_place_for_bad_rows(spark, dsn, conn, aside, place):
     conn.execute(REJECTS.replace("rejects", '"re%sjects"'))
-    df = spark.sql("select 'k' as k, explode(array('1', '{')) as p")
+    df = spark.sql("select inline(array(('k', '1'), ('', '{'))) as (k, p)")
     given = {"key": "k", "payload": "p", "run_id": "100%", "partitions": 1, **place}
     done = [enqueue(df, dsn, q, on_bad_rows="aside", **given) for q in ("mail", "orders", "orders")]
     assert [(d.inserted, d.aside) for d in done] == [(1, 1), (1, 1), (0, 0)]
@@ -260,8 +277,10 @@ def test_two_queues_share_a_run_id_and_a_place_for_bad_rows(spark, dsn, conn, as
 
 
 def test_counts_are_correct_when_all_or_no_rows_are_bad(
-    spark: SparkSession, dsn: str, conn: Conn, aside: str
+    spark: SparkSession, dsn: str, conn: Conn, aside: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    for module in ("aside", "protocol"):
+        monkeypatch.setattr(f"pgbaton.spark._write.{module}.PAGE_ROWS", 128)
     options: dict[str, Any] = {"on_bad_rows": "aside", "bad_rows_queue": aside, "payload": "p"}
     done = enqueue(rows(spark, dict.fromkeys(range(300), "{")), dsn, "mail", **options)
     assert (done.inserted, done.aside) == (0, 300)
@@ -287,7 +306,7 @@ def test_a_stream_puts_bad_rows_aside(
         writer.trigger(availableNow=True).start().awaitTermination()
     assert [payload["n"] for payload in payloads(conn, "mail")] == [1, 2, 1, 2]
     put_aside = [(each["columns"]["payload"], each["run_id"]) for each in payloads(conn, aside)]
-    assert put_aside == [("{bad", "a"), ("{bad", "b:0")]
+    assert put_aside == [("{bad", "a:0"), ("{bad", "b:0")]
 
     # Into a table: each batch is a run.
     conn.execute(REJECTS)
@@ -308,9 +327,8 @@ def test_invalid_bad_row_options_are_rejected(
 ) -> None:
     df = rows(spark, {})
     for kind, message, options in (
-        (ValueError, "needs method", {"bad_rows_queue": aside, "method": "jdbc"}),
         (ValueError, "aside", {}),
-        (ValueError, "a queue or a table", {"bad_rows_queue": aside, "bad_rows_table": "t"}),
+        (ValueError, "or bad_rows_table", {"bad_rows_queue": aside, "bad_rows_table": "t"}),
         (ValueError, "aside", {"bad_rows_queue": aside, "on_bad_rows": "drop"}),
         (UnknownQueue, "nope", {"bad_rows_queue": "nope"}),
         (Exception, "needs bad_rows_queue, another queue", {"bad_rows_queue": "mail"}),

@@ -62,7 +62,7 @@ def test_reads_agree_and_enqueue_is_idempotent_on_spark_connect(
     assert found["idle calls"][0] == ""
     assert "OPERATION_CANCELED" in found["idle calls"][1]
     assert found["mapped"] == [[n, "completed", r, None] for n, r in enumerate([-1, 2, 4])]
-    assert found["enqueued"] == [[2000, 0], [0, 2000]]
+    assert found["enqueued"] == [[2000, 0, "jdbc"], [0, 2000, "datasource"]]
     assert found["refusal"] == 'UnknownQueue: queue "nope" does not exist'
     with psycopg.connect(empty_dsn, autocommit=True) as other:
         seen = in_order(other)

@@ -19,9 +19,10 @@ from pyspark.errors import StreamingQueryException
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
 from pyspark.sql.streaming import DataStreamWriter
+from pyspark.sql.types import StringType
 
 from pgbaton.spark import enqueue, foreach_batch, register
-from pgbaton.spark._write.columns import _has_nul
+from pgbaton.spark._write.columns import Field
 
 Conn = psycopg.Connection[Any]
 Drain = Callable[[str], list[tuple[Any, ...]]]
@@ -43,12 +44,11 @@ def payloads(conn: Conn) -> list[Any]:
 
 
 @pytest.mark.parametrize("kind", [pa.string(), pa.large_string()], ids=str)
-def test_nul_detection_respects_arrow_slice_bounds(kind: pa.DataType) -> None:
-    texts = pa.array(["a", "b\0", None, "", "c", None], kind)
-    assert [n for n in range(len(texts)) if _has_nul(texts.slice(n, 1))] == [1]
-    assert _has_nul(texts)
-    assert not _has_nul(texts.slice(2))
-    assert not _has_nul(texts.slice(0, 0))
+def test_a_slice_of_any_texts_is_packed(kind: pa.DataType, conn: Conn) -> None:
+    texts = ["left out", "\x01,", None, "", "\x01n", "é"]
+    batch = pa.record_batch([pa.array(texts, kind)], ["job_type"]).slice(1)
+    packed = Field(0, "job_type", StringType()).packed(batch)
+    assert conn.execute("select pgbaton._unpack(%s)", [packed]).fetchone() == (texts[1:],)
 
 
 @pytest.fixture
@@ -266,8 +266,8 @@ def test_missing_options_and_overwrite_mode_are_rejected(
         ("priorities has a null entry", "'1' as payload, cast(null as int) as priority"),
         ('"priority" holds .* out of range', "'1' as payload, 3000000000 as priority"),
         ('"tags" holds a NUL', "'1' as payload, array(concat('secret', char(0))) as tags"),
-        ('"run_at" holds a date or instant outside', "'1' as payload, Y10000 as run_at"),
-        ('"payload" holds a date or instant outside', "struct(Y10000 as t) as payload"),
+        ("run_at is 10000-01", "'1' as payload, Y10000 as run_at"),
+        ('"payload" holds text that is not JSON', "struct(Y10000 as t) as payload"),
         ("dedup_id is blank", "'1' as payload, '' as dedup_id"),
     ],
 )
@@ -304,7 +304,12 @@ def sink(
         return rows.writeStream.format("pgbaton").options(dsn=dsn, queue="orders", stream_id="s")
 
     def by_batch(df: DataFrame) -> DataStreamWriter:
-        return df.writeStream.foreachBatch(foreach_batch("orders", dsn, "s", key="k", order_by="n"))
+        write = foreach_batch("orders", dsn, "s", key="k", order_by="n")
+
+        def through_jdbc(batch: DataFrame, number: int) -> None:
+            assert write(batch, number).method == "jdbc"
+
+        return df.writeStream.foreachBatch(through_jdbc)
 
     return by_format if request.param == "format" else by_batch
 

@@ -1,14 +1,13 @@
 """Without apt, the demo gets the JDBC driver through spark.jars.packages."""
 
 import shutil
-from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
 from pgbaton._packaging import debian
 from pgbaton.demo import ensure_jdbc_driver, java_for_spark
-from pgbaton.spark import _jdbc, jar_path
+from pgbaton.spark import _jdbc
 
 pytestmark = pytest.mark.proof
 
@@ -18,7 +17,7 @@ IVY = """<ivysettings><settings defaultResolver="local"/><resolvers><filesystem 
 
 
 def test_spark_resolves_the_driver_or_the_demo_says_why_not(tmp_path, monkeypatch, capfd):
-    real = Path(jar_path())
+    real = _jdbc.find_jar()
     (tmp_path / "ivy.xml").write_text(IVY.format(tmp_path))
     (tmp_path / "spark-defaults.conf").write_text(f"spark.jars.ivySettings {tmp_path}/ivy.xml\n")
     monkeypatch.setenv("SPARK_CONF_DIR", str(tmp_path))
@@ -35,6 +34,6 @@ def test_spark_resolves_the_driver_or_the_demo_says_why_not(tmp_path, monkeypatc
 
         shutil.copy(real, tmp_path / f"{_jdbc.COORDINATES.replace(':', '-')}.jar")
         ensure_jdbc_driver()
-    assert Path(jar_path()).read_bytes() == real.read_bytes()
+    assert _jdbc.find_jar().read_bytes() == real.read_bytes()
     ensure_jdbc_driver()
     assert debian.unpack.call_count == 2

@@ -14,8 +14,8 @@ from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
 from pyspark.sql.types import IntegerType, StringType, StructField, StructType
 
-from pgbaton.errors import IncompatibleServer, KeyRequired, UnknownQueue
-from pgbaton.spark import _jdbc, enqueue
+from pgbaton.errors import IncompatibleServer, InvalidState, KeyRequired, UnknownQueue
+from pgbaton.spark import _jdbc, enqueue, foreach_batch
 
 Conn = psycopg.Connection[Any]
 Drain = Callable[[str], list[tuple[Any, ...]]]
@@ -49,8 +49,6 @@ def test_jobs_of_a_key_keep_the_order_of_order_by(
 ) -> None:
     done = enqueue(steps, dsn, "orders", key="k", order_by="step", partitions=partitions)
     assert (done.inserted, done.deduped, done.already, done.method) == (3000, 0, 0, method)
-    assert sum(part.inserted for part in done.parts) == 3000
-    assert len(done.parts) == 1
     expected = defaultdict(list)
     for row in steps.orderBy("step").collect():
         expected[row["k"]].append(row["step"])
@@ -86,6 +84,19 @@ def test_input_order_is_kept_for_ties_and_without_order_by(
         df.selectExpr("k", "step + 1000 as step", "same"), dsn, "orders", key="k", order_by="same"
     )
     assert steps_by_key(drain("orders")) == {"a": list(range(2000))}
+
+
+def test_order_by_is_refused_unless_the_queue_keeps_the_order(spark, dsn, conn, queues):
+    df = spark.range(1).select(F.raise_error("computed").cast("int").alias("n"))
+    policies = ["standard", "short", "singleton", "stately", "exclusive"]
+    for policy in policies:
+        conn.execute("select pgbaton.create_queue(%s, %s)", [policy, policy])
+    for queue in ["mail", *policies]:
+        with pytest.raises(InvalidState, match="order_by needs a FIFO queue"):
+            enqueue(df, dsn, queue, key="n", order_by="n")
+    with pytest.raises(InvalidState, match="order_by needs a FIFO queue"):
+        foreach_batch("mail", dsn, "s", key="n", order_by="n")(df, 0)
+    assert enqueue(spark.range(1), dsn, "singleton", key="id", partitions=1).inserted == 1
 
 
 def test_two_calls_at_once_with_other_partitions_do_not_deadlock(
@@ -217,6 +228,8 @@ def test_invalid_arguments_are_rejected_before_writing(
     ):
         with pytest.raises(ValueError, match=message):
             enqueue(steps, dsn, "mail", **arguments)
+    with pytest.raises(TypeError, match="run_id"):
+        foreach_batch("mail", dsn, "s", run_id="r")
     with pytest.raises(ValueError, match="is a stream: pass foreach_batch"):
         enqueue(steps.sparkSession.readStream.format("rate").load(), dsn, "mail")
     with pytest.raises(UnknownQueue, match='queue "nope" does not exist'):
@@ -318,7 +331,7 @@ def test_a_producer_needs_no_other_role(
     assert len(drain("orders")) == 3000
 
 
-def test_missing_jdbc_driver_falls_back_to_the_data_source_with_a_notice(
+def test_missing_jdbc_driver_falls_back_to_psycopg_with_one_notice(
     steps: DataFrame,
     dsn: str,
     queues: None,
@@ -326,8 +339,9 @@ def test_missing_jdbc_driver_falls_back_to_the_data_source_with_a_notice(
     capfd: pytest.CaptureFixture[str],
 ) -> None:
     monkeypatch.setattr(_jdbc, "load_driver", lambda session: "no driver here")
-    assert enqueue(steps.limit(10), dsn, "mail").method == "datasource"
-    assert capfd.readouterr().err == "pgbaton: enqueuing through the data source: no driver here\n"
+    write = foreach_batch("mail", dsn, "s", partitions=1)
+    assert [write(steps.limit(10), n).method for n in range(2)] == ["datasource"] * 2
+    assert capfd.readouterr().err == "pgbaton: enqueuing through psycopg: no driver here\n"
 
 
 def test_a_unix_socket_is_used_by_the_data_source(

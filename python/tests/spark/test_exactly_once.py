@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -23,17 +24,16 @@ from drivers import (
 from internals import payloads_by_key, staged_chunks
 from psycopg.conninfo import make_conninfo
 from pyspark.sql import SparkSession
+from pyspark.sql import functions as F
 
 from pgbaton.errors import RunExists
-from pgbaton.spark import Enqueued, enqueue
+from pgbaton.spark import Enqueued, enqueue, foreach_batch
 
 Conn = psycopg.Connection[Any]
 ROWS = 2000
 GATE = 4711
 FINGERPRINT_OF_0_1 = "orders 2000 47503628568 -140017032582823051"  # of `steps`
 METHODS = ["jdbc", "datasource"]
-# What a transaction sends that stages a partition.
-MARKERS = {"jdbc": b"spark_inbox", "datasource": b"spark_stage"}
 # Conditions on spark_chunk. Part -1 is the driver's opening chunk.
 OF_A_TASK = "new.part >= 0"
 OF_THE_FIRST_TASK = f"case when {OF_A_TASK} then nextval('public.commits') = 1 end"
@@ -146,7 +146,7 @@ def test_executor_killed_between_its_commit_and_the_reply(
     cluster: Driver, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     with proxy_to(server_port(conn)) as proxy:
-        catch = proxy.catch(MARKERS[method])
+        catch = proxy.catch(b"spark_inbox")
         work = cluster.start(enqueue_steps, through(proxy.port, dsn), method=method, partitions=4)
         port = catch.wait()
         cluster.kill_executor_of(port)
@@ -162,7 +162,7 @@ def test_task_that_fails_after_its_commit(
     spark: SparkSession, dsn: str, conn: Conn, queues: None, method: str
 ) -> None:
     with proxy_to(server_port(conn)) as proxy:
-        catch = proxy.catch(MARKERS[method])
+        catch = proxy.catch(b"spark_inbox")
         catch.cut()
         done = enqueue_here(spark, through(proxy.port, dsn), method=method)
         catch.wait()
@@ -257,6 +257,24 @@ def test_repeating_a_run_allows_repartitioning_but_rejects_changed_data(
         enqueue(other, dsn, "orders", key="k", order_by="step", **options)
     assert_each_row_once(conn)
     assert staged_chunks(conn) == []
+
+
+def test_jdbc_continues_a_stream_that_was_staged_as_arrays(spark, dsn, conn, queues):
+    """As version 0.8.0 wrote it: batch 0 is committed, and half of batch 1 is staged."""
+    stage = (
+        "select pgbaton.spark_stage(%(run)s, %(id)s, 0, 0, 'orders', %(rows)s::jsonb[],"
+        " array_fill('k'::text, array[cardinality(%(rows)s::jsonb[])]), write_id => %(id)s)"
+    )
+    first = uuid.uuid4()
+    conn.execute(stage, {"run": "s:0", "id": first, "rows": ['{"id":0}', '{"id":1}']})
+    conn.execute(
+        "select pgbaton.spark_commit('s:0', %s, 2, 'stream of unknown id into orders')", [[first]]
+    )
+    conn.execute(stage, {"run": "s:1", "id": uuid.uuid4(), "rows": ['{"id":2}']})
+    write = foreach_batch("orders", dsn, "s", key=F.lit("k"), order_by="id", partitions=1)
+    done = [write(spark.range(2 * n, 2 * n + 2), n) for n in range(2)]
+    assert [(d.inserted, d.already, d.method) for d in done] == [(0, 2, "jdbc"), (2, 0, "jdbc")]
+    assert payloads_by_key(conn) == {"k": [{"id": n} for n in range(4)]}
 
 
 @pytest.mark.parametrize("method", METHODS)

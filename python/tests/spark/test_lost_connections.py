@@ -2,16 +2,15 @@
 
 import os
 import select
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from types import SimpleNamespace
 
 import psycopg
-import pyarrow as pa
 import pytest
 
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import Refused
-from pgbaton.spark._write import slices, stage
+from pgbaton.spark._write import slices, transports
 from pgbaton.spark._write.protocol import Counts, Write, commit_all
 
 COUNTS = Counts(0, 0, 0, 0)
@@ -20,7 +19,7 @@ COUNTS = Counts(0, 0, 0, 0)
 @pytest.fixture
 def write(dsn, monkeypatch):
     monkeypatch.setenv("PGSSLMODE", "disable")  # lose() writes to the socket
-    return Write(Target.resolve(dsn), "q", "run", False, None, None, None)
+    return Write(Target.resolve(dsn), "q", "run", False, None, None)
 
 
 def message(kind, body):
@@ -71,6 +70,7 @@ def test_a_slice_commit_is_retried_after_a_lost_connection(write, fail, expected
 
 
 def test_a_task_fails_so_that_spark_repeats_it(write, monkeypatch):
-    monkeypatch.setattr(stage.Attempt, "_send", lambda attempt, chunk: lose(attempt._connection))
-    with pytest.raises(Refused, match="25P03"):
-        stage.Stage(write, [])._stage(iter([pa.RecordBatch.from_pydict({"payload": ["1"]})]))
+    connection = write.target.connect()
+    monkeypatch.setattr(Target, "connect", lambda target: lose(connection))
+    with closing(connection), pytest.raises(Refused, match="25P03"):
+        transports.send(write.target, iter([write.header]))

@@ -28,7 +28,6 @@ def test_a_thousand_partitions_and_twenty_connections(spark: SparkSession, metho
             df = spark.range(0, 2 * PARTITIONS, 1, PARTITIONS)
             done = enqueue(df, dsn, "mail", partitions=PARTITIONS, method=method)
             assert done.inserted == 2 * PARTITIONS
-            assert len(done.parts) == 1
             assert count_stored_jobs(conn, "id") == (2 * PARTITIONS, 2 * PARTITIONS)
 
 

@@ -16,7 +16,6 @@ from pgbaton.errors import RunExists
 from pgbaton.spark import _jdbc, enqueue
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._write import slices
-from pgbaton.spark._write.partitions import has_at_most
 from pgbaton.spark._write.protocol import Commit, Write, commit_all
 
 SLICED = {"key": "k", "order_by": "n", "run_id": "r", "commit": "slices"}
@@ -142,8 +141,6 @@ def test_partitions_do_not_limit_the_tasks_before_the_write(spark, dsn, drain):
     df = spark.range(0, 6, 1, 3).selectExpr("spark_partition_id() as task")
     assert enqueue(df, dsn, "mail", method="datasource", partitions=1).inserted == 6
     assert {payload["task"] for _, payload, _ in drain("mail")} == {0, 1, 2}
-    assert has_at_most(df, 3)
-    assert not has_at_most(df.groupBy("task").count(), 3)
 
 
 @pytest.fixture

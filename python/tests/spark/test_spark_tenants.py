@@ -57,6 +57,7 @@ def test_a_bad_name_refuses_the_run(spark, dsn, client, method):
 
 def test_a_row_with_a_bad_name_can_be_put_aside(spark, dsn, client):
     rows = spark.range(8).selectExpr("id", "repeat('a', id * 40) as shop")
+    client.update_queue("orders", on_exhausted="continue")
     options = {"on_bad_rows": "aside", "bad_rows_queue": "mail", "partitions": 1}
     done = enqueue(rows, dsn, "orders", key="id", tenant="shop", **options)
     assert (done.inserted, done.aside) == (6, 2)

@@ -16,7 +16,7 @@ from test_cluster import bare_python  # noqa: F401
 
 from pgbaton import _assemble
 from pgbaton.demo._java import java_for_spark
-from pgbaton.spark import jar_path
+from pgbaton.spark._jdbc import find_jar
 
 PAGE = (_assemble.source_root() / "docs" / "spark-clusters.md").read_text("utf-8")
 RECIPES = {
@@ -57,7 +57,7 @@ def pack_environment(folder):
 def test_a_recipe_enqueues(dsn, conn, queues, tmp_path, bare_python, option):  # noqa: F811
     (tmp_path / "app.py").write_text(APP)
     (tmp_path / "spark-defaults.conf").write_text(DEFAULTS)
-    shutil.copy(jar_path(), tmp_path / "postgresql.jar")
+    shutil.copy(find_jar(), tmp_path / "postgresql.jar")
     pack_environment(tmp_path)
     home = Path(pyspark.__file__).parent
     with java_for_spark():

@@ -8,6 +8,7 @@ from pathlib import Path
 import frozen
 import psycopg
 import pytest
+from internals import inbox_rows
 from invariants import assert_sound
 from routes import ExtensionServer, finish, story
 
@@ -65,6 +66,20 @@ def goes_on(dsn: str, before: set[frozen.Fact]) -> None:
     assert finish(dsn) == JOBS + 2 - 30
     with psycopg.connect(dsn) as conn:
         assert_sound(conn)
+
+
+def test_restored_rows_of_the_inbox_are_not_enqueued_again(extension_server, tmp_path):
+    dsn = extension_server.database("inbox")
+    install(dsn)
+    with psycopg.connect(dsn, autocommit=True) as conn:
+        conn.execute("select pgbaton.create_queue('mail')")
+        conn.execute("insert into pgbaton.enqueue_inbox (queue) values ('mail')")
+        server = extension_server.server
+        for form in ([], ["--inserts"]):
+            data = dump(server, dsn, tmp_path / "data", "-a", "-t", "pgbaton.inbox_*", *form)
+            subprocess.run([server.bindir / "psql", "-1Xq", "-f", data, dsn], check=True)
+        assert inbox_rows(conn) == 4
+        assert conn.execute("select count(*) from pgbaton.jobs").fetchone() == (1,)
 
 
 def test_a_plain_installation_is_dumped_and_restored(

@@ -6,7 +6,7 @@ import sys
 import time
 import uuid
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
@@ -21,6 +21,7 @@ from pgbaton.spark._ranges import check_partitions
 from pgbaton.spark._rows import ColumnOrName, JobRows, Wanted, job_rows
 from pgbaton.spark._write import slices
 from pgbaton.spark._write.protocol import (
+    QUERY_ID,
     Commit,
     Counts,
     Write,
@@ -28,22 +29,11 @@ from pgbaton.spark._write.protocol import (
     commit_all,
     stream_origin,
 )
-from pgbaton.spark._write.stage import QUERY_ID
-from pgbaton.spark._write.transports import stage_by_jdbc, stage_by_psycopg
+from pgbaton.spark._write.transports import stage
 
 type Method = Literal["jdbc", "datasource"]
 type CommitMode = Literal["atomic", "slices"]
 type OnBadRows = Literal["fail", "aside"]
-
-
-@dataclass(frozen=True)
-class Part:
-    """The result of a run in one database."""
-
-    part: int
-    inserted: int
-    deduped: int
-    already: int
 
 
 @dataclass(frozen=True)
@@ -59,10 +49,21 @@ class Enqueued:
     """Jobs that an earlier call had added under this run_id."""
     aside: int
     """Bad rows that it quarantined."""
-    parts: tuple[Part, ...]
-    """The same for each database that got rows."""
     seconds: float
     method: Method
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Settings(Wanted):
+    """The keyword arguments that `enqueue` and `foreach_batch` share."""
+
+    partitions: int = 8
+    method: Method | None = None
+    on_bad_rows: OnBadRows = "fail"
+    bad_rows_queue: str | None = None
+    bad_rows_table: str | None = None
+    commit: CommitMode = "atomic"
+    obstacles: set[str] = field(default_factory=set, init=False)  # to JDBC, each printed once
 
 
 def enqueue(
@@ -103,8 +104,9 @@ def enqueue(
             Timestamps become ISO 8601 in UTC, nulls stay, NaN becomes the text "NaN".
         key (Column | str | list): the singleton_key; required in a FIFO queue. The text of one
             column, or a JSON array of the texts of several.
-        order_by (Column | str | list): order of the jobs of one key, nulls first. Rows that are
-            equal in it, or all if it is left out, keep the order of the DataFrame.
+        order_by (Column | str | list): order of the jobs of one key; needs a FIFO queue. Nulls must
+            be placed, as by `asc_nulls_last`. Rows that are equal in it, or all if it is left out,
+            keep the order of a list, a sorted DataFrame, or files by name and position.
         priority (int | Column | str): one for all or a column of whole numbers; default 100.
         job_type (Column | str): a column of text; default "".
         tags (list[str] | Column | str): the same for all, or a column of array<string>.
@@ -113,7 +115,7 @@ def enqueue(
         run_at (Column | str): a column of timestamps before which the jobs do not run; null is at
             once.
         dedup (Column | str | list): the dedup_id, made like the key; a row whose id already exists
-            in the queue adds no job. A row with a null in any of these columns has no id.
+            in the queue adds no job. A null in any of these columns is refused.
         after (list[int] | Column | str): ids of the jobs that every row depends on, or a column of
             array<bigint>, in which null and an empty array are none. These jobs must exist already:
             rows of one run cannot wait for each other.
@@ -123,12 +125,11 @@ def enqueue(
             is not enqueued again. Default a new one.
         partitions (int): maximum number of connections that write in parallel, limited by Spark's
             cores. It does not limit the tasks that compute the DataFrame.
-        method (str): how rows are staged: "jdbc", through PostgreSQL's JDBC driver; "datasource",
-            through this package on Spark's workers. Default "jdbc" where there is a driver,
-            unless bad rows are quarantined.
+        method (str): how rows are sent: "jdbc", through PostgreSQL's JDBC driver; "datasource",
+            through psycopg on Spark's workers. Default "jdbc" wherever it can connect.
         on_bad_rows (str): "fail" (default): one bad row refuses them all. "aside": it goes into
-            bad_rows_queue, or bad_rows_table, with the reason, and the others are enqueued; needs
-            method "datasource".
+            bad_rows_queue, or bad_rows_table, with the reason, and the others are enqueued. A bad
+            row with a valid key still fails the run in a FIFO queue whose on_exhausted is "block".
         bad_rows_queue (str): a standard queue, where each bad row becomes a job whose payload has
             queue, run_id, reason, sqlstate, partition, row, and columns with its values as text.
         bad_rows_table (str): instead a table of the same database that has these columns, by its
@@ -147,23 +148,26 @@ def enqueue(
 
     Raises:
         ValueError: a column that is missing or of the wrong type, no partitions, order_by or
-            slices without a key, or method "jdbc" where there is no driver.
+            slices without a key, method "jdbc" where there is no driver, a null in order_by or
+            dedup, or rows of a key whose order is unknown.
         UnknownQueue: there is no such queue.
         KeyRequired: a FIFO queue and no key, or a row whose key is null or empty; nothing is
             enqueued.
+        InvalidState: order_by and no FIFO queue, or a key or tenant that the queue would ignore.
         RunExists: the run_id was used for other data in this queue, or for other databases.
         UnknownJob: a row waits for a job that does not exist; says which row.
         psycopg.Error: the database refused a row; what it said, and which row: its number and
             partition when it was written, its key, and how its payload begins.
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
-    wanted = Wanted(
-        payload, key, order_by, priority, job_type, tags, run_at, dedup, after, on_failed, tenant,
-        expires_at, expires_in,
+    settings = _Settings(
+        payload=payload, key=key, order_by=order_by, priority=priority, job_type=job_type,
+        tags=tags, tenant=tenant, run_at=run_at, dedup=dedup, after=after, on_failed=on_failed,
+        partitions=partitions, method=method, on_bad_rows=on_bad_rows,
+        bad_rows_queue=bad_rows_queue, bad_rows_table=bad_rows_table, commit=commit,
+        expires_at=expires_at, expires_in=expires_in,
     )  # fmt: skip
-    aside = _aside_options(on_bad_rows, bad_rows_queue, bad_rows_table)
-    options = {"queue": queue, "commit": commit, **aside}
-    return _enqueue(df, dsn, options, wanted, run_id, partitions, method)
+    return _enqueue(df, dsn, queue, settings, str(uuid.uuid4() if run_id is None else run_id))
 
 
 def foreach_batch(
@@ -171,54 +175,31 @@ def foreach_batch(
     dsn: str | Sequence[str],
     stream_id: str,
     *,
-    payload: ColumnOrName | Sequence[str] | None = None,
-    key: ColumnOrName | Sequence[ColumnOrName] | None = None,
-    order_by: ColumnOrName | Sequence[ColumnOrName] | None = None,
-    priority: int | ColumnOrName | None = None,
-    job_type: ColumnOrName | None = None,
-    tags: Sequence[str] | ColumnOrName | None = None,
-    tenant: ColumnOrName | None = None,
-    run_at: ColumnOrName | None = None,
-    dedup: ColumnOrName | Sequence[ColumnOrName] | None = None,
-    after: Sequence[int] | ColumnOrName | None = None,
-    on_failed: str | Column = "wait",
-    partitions: int = 8,
-    on_bad_rows: OnBadRows = "fail",
-    bad_rows_queue: str | None = None,
-    bad_rows_table: str | None = None,
-    method: Method = "datasource",
     on_changed_batch: Literal["fail", "skip"] = "fail",
-    commit: CommitMode = "atomic",
-    expires_at: datetime | ColumnOrName | None = None,
-    expires_in: timedelta | ColumnOrName | None = None,
+    **options: Any,
 ) -> Callable[[DataFrame, int], Any]:  # not Enqueued, which the annotation of foreachBatch refuses
     """For `writeStream.foreachBatch`: each micro-batch is enqueued once, even when it is replayed.
 
     Args:
         queue (str): the destination queue.
-        dsn (str | list[str]): connection string or URL, as psycopg takes it. With a list, a hash of
-            each row's key chooses its database.
+        dsn (str | list[str]): as in `enqueue`.
         stream_id (str): name of the stream. A stream that starts over with a new checkpoint needs a
             new name, since its batches are numbered from the start again; so does a second write of
             its batches.
-        payload (str | Column | list[str]): this and what follows: as in `enqueue`.
         on_changed_batch (str): if a batch that is enqueued comes again with other keys or payloads:
             "fail" (default) stops the stream; "skip" keeps the first jobs and drops these rows.
+        **options (Any): the keyword arguments of `enqueue`, except run_id.
 
     Returns:
         Callable: takes the DataFrame and the number of a batch, and returns its Enqueued. Raises
             what `enqueue` raises, and then Spark stops the stream.
     """
-    wanted = Wanted(
-        payload, key, order_by, priority, job_type, tags, run_at, dedup, after, on_failed, tenant,
-        expires_at, expires_in,
-    )  # fmt: skip
-    aside = _aside_options(on_bad_rows, bad_rows_queue, bad_rows_table)
-    options = {"queue": queue, "on_changed_batch": on_changed_batch, "commit": commit, **aside}
+    settings = _Settings(**options)
+    compare_rows = _options.compares_batches({"on_changed_batch": on_changed_batch})
 
     def write(df: DataFrame, batch_id: int) -> Enqueued:
         run_id = batch_run_id(stream_id, batch_id)
-        return _enqueue(df, dsn, options, wanted, run_id, partitions, method, is_micro_batch=True)
+        return _enqueue(df, dsn, queue, settings, run_id, compare_rows, is_micro_batch=True)
 
     return write
 
@@ -227,49 +208,37 @@ def foreach_batch(
 def _enqueue(
     df: DataFrame,
     dsn: str | Sequence[str],
-    options: dict[str, str],
-    wanted: Wanted,
-    run_id: str | None,
-    partitions: int,
-    method: Method | None,
+    queue: str,
+    settings: _Settings,
+    run_id: str,
+    compare_rows: bool = True,
     is_micro_batch: bool = False,
 ) -> Enqueued:
     started = time.monotonic()
-    check_partitions(partitions)
+    check_partitions(settings.partitions)
     if df.isStreaming:
         raise ValueError("the DataFrame is a stream: pass foreach_batch() to its writeStream")
-    slice_rows = _slice_rows(options["commit"], wanted)
-    compare_rows = _options.compares_batches(options)
-    spark, queue, jobs = df.sparkSession, options["queue"], job_rows(df, wanted)
-    shuffle = any(given is not None for given in (wanted.key, wanted.dedup, run_id))
-    run_id = str(uuid.uuid4() if run_id is None else run_id)
-    writes = _prepare(dsn, options, jobs, run_id, wanted)
+    slice_rows = _slice_rows(settings.commit, settings)
+    spark, jobs = df.sparkSession, job_rows(df, settings, defers_check=True)
+    writes = _prepare(dsn, queue, jobs, run_id, settings)
     origins = _origins(spark, writes, is_micro_batch)
-    method = _choose_method(spark, writes, method)
+    method = _choose_method(spark, writes, settings)
 
     with progress(spark, f'enqueue run "{run_id}" into "{queue}"'):
         try:
             commits = []
             routed = _databases.routed(jobs, len(writes))
             for rows, write, origin in zip(routed, writes, origins, strict=True):
-                staged = None
-                if method == "jdbc":
-                    stage_by_jdbc(rows, write, partitions)
-                else:
-                    staged = stage_by_psycopg(rows, write, partitions, shuffle)
-                commits.append(Commit(write, run_id, staged, origin, compare_rows, slice_rows))
+                stage(rows, write, settings.partitions, method)
+                commits.append(Commit(write, run_id, None, origin, compare_rows, slice_rows))
             counts = commit_all(commits)
             if slice_rows:
                 counts = _commit_slices(commits, counts)
         finally:
             for write in writes:
                 write.abort()
-    parts = [
-        Part(number, done.inserted, done.deduped, done.already)
-        for number, done in enumerate(counts)
-        if done.inserted or done.deduped or done.already
-    ]
-    return _result(run_id, parts, sum(done.aside for done in counts), started, method)
+    inserted, deduped, already, aside = map(sum, zip(*map(astuple, counts), strict=True))
+    return Enqueued(run_id, inserted, deduped, already, aside, time.monotonic() - started, method)
 
 
 def _slice_rows(commit: str, wanted: Wanted) -> int | None:
@@ -292,17 +261,21 @@ def _commit_slices(commits: list[Commit], cuts: list[Counts]) -> list[Counts]:
 
 
 def _prepare(
-    dsn: str | Sequence[str], options: dict[str, str], jobs: JobRows, run_id: str, wanted: Wanted
+    dsn: str | Sequence[str], queue: str, jobs: JobRows, run_id: str, settings: _Settings
 ) -> list[Write]:
-    named = wanted.key is not None, wanted.tenant is not None
+    options = {
+        "queue": queue,
+        "on_bad_rows": settings.on_bad_rows,
+        "bad_rows_queue": settings.bad_rows_queue or "",
+        "bad_rows_table": settings.bad_rows_table or "",
+    }
+    named = [given is not None for given in (settings.key, settings.tenant, settings.order_by)]
     writes = [
         Write.prepare(Target.resolve(each), options, jobs.names, run_id, str(uuid.uuid4()), *named)
         for each in _databases.listed(dsn)
     ]
     if "singleton_key" not in jobs.names and any(write.requires_key for write in writes):
-        raise KeyRequired(
-            f'queue "{options["queue"]}" is a FIFO queue: pass key, the column to keep in order'
-        )
+        raise KeyRequired(f'queue "{queue}" is a FIFO queue: pass key, the column to keep in order')
     if len(writes) > 1 and "after" in jobs.names:
         raise ValueError("after needs a single dsn: job ids belong to one database")
     return writes
@@ -322,50 +295,18 @@ def _origins(spark: SparkSession, writes: list[Write], is_micro_batch: bool) -> 
     return [f"{stream or 'run'}, database {n} of {names}" for n in range(len(writes))]
 
 
-def _aside_options(on_bad_rows: str, queue: str | None, table: str | None) -> dict[str, str]:
-    """The options of the data source, none when bad rows are refused."""
-    given = {"bad_rows_queue": queue, "bad_rows_table": table}
-    places = {name: place for name, place in given.items() if place}
-    if on_bad_rows == "aside" and len(places) == 1:
-        return {"on_bad_rows": "aside", **places}
-    if on_bad_rows == "fail" and not places:
-        return {}
-    raise ValueError(
-        f'on_bad_rows is "{on_bad_rows}", bad_rows_queue {queue} and bad_rows_table {table}: pass '
-        '"fail", or "aside" and a queue or a table'
-    )
-
-
-def _choose_method(spark: SparkSession, writes: list[Write], wanted: Method | None) -> Method:
-    if wanted not in (None, "jdbc", "datasource"):
-        raise ValueError(f'method is "{wanted}": pass "jdbc" or "datasource"')
-    has_aside = writes[0].aside_queue or writes[0].aside_table
-    if has_aside and wanted == "jdbc":
-        raise ValueError('on_bad_rows="aside" needs method "datasource"')
-    if has_aside or wanted == "datasource":
+def _choose_method(spark: SparkSession, writes: list[Write], settings: _Settings) -> Method:
+    if settings.method not in (None, "jdbc", "datasource"):
+        raise ValueError(f'method is "{settings.method}": pass "jdbc" or "datasource"')
+    if settings.method == "datasource":
         return "datasource"
-    if wanted == "jdbc" and _jdbc.is_connect(spark):
-        # Only the server of Spark Connect knows whether it has the driver.
-        obstacles = (write.target.jdbc_obstacle() for write in writes)
-    else:
-        obstacles = (_jdbc.obstacle(spark, write.target) for write in writes)
-    obstacle = next(filter(None, obstacles), None)
+    find = _jdbc.remote_obstacle if _jdbc.is_connect(spark) else _jdbc.obstacle
+    obstacle = next(filter(None, (find(spark, write.target) for write in writes)), None)
     if obstacle is None:
         return "jdbc"
-    if wanted == "jdbc":
+    if settings.method == "jdbc":
         raise ValueError(f'method "jdbc" cannot be used: {obstacle}')
-    print(f"pgbaton: enqueuing through the data source: {obstacle}", file=sys.stderr)
+    if obstacle not in settings.obstacles:
+        settings.obstacles.add(obstacle)
+        print(f"pgbaton: enqueuing through psycopg: {obstacle}", file=sys.stderr)
     return "datasource"
-
-
-def _result(run_id: str, parts: list[Part], aside: int, started: float, method: Method) -> Enqueued:
-    return Enqueued(
-        run_id,
-        sum(part.inserted for part in parts),
-        sum(part.deduped for part in parts),
-        sum(part.already for part in parts),
-        aside,
-        tuple(parts),
-        time.monotonic() - started,
-        method,
-    )

@@ -7,7 +7,6 @@ from itertools import count
 from pyspark.sql import Column, DataFrame
 from pyspark.sql import functions as F
 
-from pgbaton.spark._jdbc import is_connect
 from pgbaton.spark._rows import PREFIX, ROW, JobRows
 
 LABEL = "__pgbaton_label"
@@ -25,19 +24,8 @@ def partitioned(jobs: JobRows, partitions: int) -> DataFrame:
         source = f"hash(binary({PREFIX}singleton_key))"
     else:
         source = f"shiftright({ROW}, {ROW_BITS})"
-    return by_number(jobs.frame, partitions, F.expr(f"pmod({source}, {partitions})"))
-
-
-def has_at_most(df: DataFrame, partitions: int) -> bool:
-    """Whether the DataFrame is known to have no more partitions, without computing any of it."""
-    spark = df.sparkSession
-    if is_connect(spark) or spark.conf.get("spark.sql.adaptive.enabled").lower() != "true":
-        return False
-    # A plan with a shuffle, a broadcast or a subquery is adaptive, and counting would run these.
-    execution = df._jdf.queryExecution()
-    if execution.executedPlan().nodeName() == "AdaptiveSparkPlan":
-        return False
-    return bool(execution.toRdd().getNumPartitions() <= partitions)
+    rows = by_number(jobs.frame, partitions, F.expr(f"pmod({source}, {partitions})"))
+    return jobs.check.applied(rows, LABEL) if jobs.check else rows
 
 
 def by_number(df: DataFrame, partitions: int, number: Column) -> DataFrame:

@@ -7,20 +7,21 @@ commit in slices, that transaction only cuts the rows, and slices.py continues.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 import psycopg
 from pyspark.sql.datasource import WriterCommitMessage
 
-from pgbaton.errors import TooManyLanes
-from pgbaton.spark import _options
+from pgbaton._util.text import quoted
+from pgbaton.errors import InvalidState, TooManyLanes
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import is_transient
-from pgbaton.spark._write import aside as _aside
+from pgbaton.spark._write.aside import PAGE_ROWS, Aside
 
+QUERY_ID = "sql.streaming.queryId"
 LABELS = {"priority", "job_type", "tags"}
 COMMIT = (
     "select inserted, deduped, already"
@@ -53,13 +54,10 @@ def _try_row(
 
 @dataclass
 class Staged(WriterCommitMessage):
-    """What one attempt at a partition staged, or why it did not."""
+    """What one attempt at a partition of the data source staged, or why it did not."""
 
     attempt: str
-    rows: int = 0
-    aside_attempt: str = ""
-    aside: int = 0
-    aside_rows: list[str] = field(default_factory=list)  # those for a table
+    rows: int = 0  # including those set aside
     refusal: str | None = None
     query_id: str | None = None  # of the stream that the rows come from
 
@@ -72,8 +70,7 @@ class Write:
     queue: str
     run_id: str
     requires_key: bool
-    aside_queue: str | None  # where bad rows go
-    aside_table: str | None  # or this; with neither they are refused
+    aside: Aside | None  # None if bad rows are refused
     write_id: str | None  # None if the rows need not be partitioned by key
 
     @classmethod
@@ -86,29 +83,38 @@ class Write:
         write_id: str | None = None,
         has_keys: bool = False,
         has_tenants: bool = False,
+        has_order: bool = False,
     ) -> Write:
         """Raises the errors that do not depend on any row."""
         queue = options["queue"]
         with target.connect() as connection:
             [(requires_key,)] = connection.execute("select pgbaton.requires_key(%s)", [queue])
+            if has_order and not requires_key:
+                raise InvalidState(
+                    f"order_by needs a FIFO queue, and queue {quoted(queue)} would not keep the"
+                    " order: use one from `pgbaton queue create NAME --policy fifo`, or leave"
+                    " order_by out"
+                )
             if has_tenants or (has_keys and not requires_key):
                 _try_row(connection, queue, has_keys or requires_key, has_tenants)
-            aside = _aside_place(options, connection)
+            aside = Aside.checked(options, connection)
             if LABELS.isdisjoint(columns):
                 # Creates the default lane up front, so that the tasks do not each create one.
                 connection.execute("select pgbaton.enqueue_batch(%s, '{}')", [queue])
-        return cls(target, queue, run_id, requires_key, *aside, write_id)
+        return cls(target, queue, run_id, requires_key, aside, write_id)
+
+    @property
+    def header(self) -> dict[str, object]:
+        """The columns of spark_inbox that all chunks share."""
+        names = {"run_id": self.run_id, "queue": self.queue, "write_id": self.write_id}
+        return {**names, "sets_aside": self.aside is not None}
 
     def abort(self) -> None:
         """Drops what is staged. If that fails, run_maintenance does it later."""
         with suppress(psycopg.Error), self.target.connect() as connection:
             connection.execute(NO_TIME_LIMITS)
-            for queue in filter(None, (self.queue, self.aside_queue)):
-                self.drop_staged(connection, queue)
-
-    def drop_staged(self, connection: psycopg.Connection[Any], queue: str) -> None:
-        given = [self.run_id, queue, self.write_id]
-        connection.execute("select pgbaton.spark_abort(%s, %s, %s)", given)
+            given = [self.run_id, self.queue, self.write_id]
+            connection.execute("select pgbaton.spark_abort(%s, %s, %s)", given)
 
 
 @dataclass(frozen=True)
@@ -127,7 +133,7 @@ class Commit:
 
     write: Write
     run_id: str  # the stream writer learns it only now
-    staged: Sequence[Staged] | None  # None after JDBC, whose tasks return nothing
+    staged: Sequence[Staged] | None  # None if the write_id names the chunks
     origin: str | None = None
     compare_rows: bool = True
     slice_rows: int | None = None  # if set, the rows are only cut into slices
@@ -137,35 +143,34 @@ class Commit:
         connection.execute(NO_TIME_LIMITS)
         attempts = None if staged is None else [task.attempt for task in staged]
         rows = None if staged is None else sum(task.rows for task in staged)
+        bad_rows, bad = self._bad_rows(connection, attempts) if write.aside else ((), 0)
         [(inserted, deduped, already)] = connection.execute(
             COMMIT,
             [
-                self.run_id, attempts, rows, self.origin, write.queue, self.compare_rows,
-                write.write_id, self.slice_rows,
+                self.run_id, attempts, rows and rows - bad, self.origin, write.queue,
+                self.compare_rows, write.write_id, self.slice_rows,
             ],
         )  # fmt: skip
-        aside = 0
-        is_repeat = already or (self.slice_rows and rows and not inserted)
-        if write.aside_queue and is_repeat:
-            write.drop_staged(connection, write.aside_queue)
-        elif write.aside_queue:
-            aside = self._enqueue_bad_rows(connection, is_new=inserted + deduped > 0)
-        elif write.aside_table and not is_repeat:
-            bad = [row for task in staged or () for row in task.aside_rows]
-            aside = _aside.insert(connection, write.aside_table, write.queue, self.run_id, bad)
+        aside, is_new = 0, inserted + deduped > 0
+        if write.aside and bad and not already:
+            aside = write.aside.store(
+                connection, bad_rows, write.queue, self.run_id, self.origin, is_new
+            )
         return Counts(inserted, deduped, already, aside)
 
-    def _enqueue_bad_rows(self, connection: psycopg.Connection[Any], is_new: bool) -> int:
-        tasks = [task for task in self.staged or () if task.aside]
-        run_id = f"{self.run_id} aside"
-        taken = "select 1 from pgbaton.spark_run(%s)"
-        if is_new and connection.execute(taken, [run_id]).fetchone():
-            run_id += f" {self.write.queue}"  # another queue has a run of the same id
-        attempts, rows = [task.aside_attempt for task in tasks], sum(task.aside for task in tasks)
-        # Rows are not compared in a stream: their payloads hold positions, which a replay changes.
-        given = [run_id, attempts, rows, self.origin, self.write.aside_queue, False, None, None]
-        [(inserted, _, _)] = connection.execute(COMMIT, given)
-        return int(inserted)
+    def _bad_rows(
+        self, connection: psycopg.Connection[Any], attempts: list[str] | None
+    ) -> tuple[Iterable[dict[str, Any]], int]:
+        """The rows and their number. The cursor keeps them when the commit drops their chunks."""
+        connection.execute(
+            "declare bad_rows scroll cursor for"
+            " select * from pgbaton.spark_bad_rows(%s, %s::uuid[], %s)",
+            [self.write.run_id, attempts, self.write.write_id],
+        )
+        count = connection.execute("move all in bad_rows").rowcount
+        connection.execute("move absolute 0 in bad_rows")
+        pages = iter(lambda: connection.execute(f"fetch {PAGE_ROWS} from bad_rows").fetchall(), [])
+        return (row for page in pages for (row,) in page), count
 
 
 def commit_all(commits: Sequence[Commit]) -> list[Counts]:
@@ -204,30 +209,3 @@ def stream_origin(query_id: str | None, queue: str) -> str:
 def batch_run_id(stream_id: str, batch_id: int) -> str:
     """The run id of one micro-batch."""
     return f"{stream_id}:{batch_id}"
-
-
-def _aside_place(
-    options: Mapping[str, str], connection: psycopg.Connection[Any]
-) -> tuple[str | None, str | None]:
-    """The queue and the table for bad rows; neither if they are refused.
-
-    Raises:
-        ValueError: the options contradict each other.
-    """
-    queue, table = options.get("bad_rows_queue"), options.get("bad_rows_table")
-    if _options.one_of(options, "on_bad_rows", ("fail", "aside")) == "fail":
-        if queue or table:
-            raise ValueError("options bad_rows_queue and bad_rows_table need on_bad_rows=aside")
-        return None, None
-    if table and not queue:
-        _aside.check_table(connection, table)
-        return None, table
-    if table or not queue or queue == options["queue"]:
-        raise ValueError(
-            "on_bad_rows=aside needs bad_rows_queue, another queue to put them into, or "
-            "bad_rows_table"
-        )
-    if connection.execute("select pgbaton.requires_key(%s)", [queue]).fetchone() == (True,):
-        raise ValueError(f'"{queue}" is a FIFO queue, and bad rows may have no key: name another')
-    connection.execute("select pgbaton.enqueue_batch(%s, '{}')", [queue])
-    return queue, None

@@ -73,6 +73,7 @@ ONLY_SHOWN = {
     ("queue_sample", "sampled_at"),
     ("audit", "at"),
     ("setting_change", "at"),
+    ("inbox_row", "inserted_at"),
     ("inbox_row", "run_at"),
     ("job", "created_at"),
     ("job_correction", "changed_at"),

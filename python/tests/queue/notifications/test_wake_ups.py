@@ -37,6 +37,7 @@ NEVER = {
         subscribe unsubscribe create_schedule drop_schedule pause_schedule kv_delete start_jobs
         report_progress extend_leases worker_heartbeat spark_begin spark_stage spark_abort
         spark_inbox_row spark_progress queue_progress worker_last_seen isolate_jobs isolated_jobs
+        spark_bad_rows
         adopt_max_attempts set_setting runnable_jobs job_statuses pause_tenant
         note_enqueue_counts claim_job_batch wait_for_jobs cleanup_expired_jobs two_phase_backoff
         take_lease_failures wait_for_subscriptions repair_sequences wait_for_results
