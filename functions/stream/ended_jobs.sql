@@ -1,10 +1,11 @@
 -- The jobs that finished or failed between two offsets from ended_jobs_offset (the first exclusive, the second
 -- inclusive), in a queue (null for all that the caller may monitor) and a range from ended_jobs_ranges. A failed job
--- that is retried, deleted or removed by retention before it is read is not returned. A job that became unknown_stopped
--- and then completed is returned once in each state, and so is a failed job that an operator skips.
+-- that is retried or deleted before it is read is not returned. A job that became unknown_stopped and then completed is
+-- returned once in each state, and so is a failed job that an operator skips.
 -- Reads what finished or failed since an hour before after, and what vacuum has not summarized yet.
--- Raises PB001, PB009, 22004 or 22023 for an invalid offset, or 55000 for an offset of another server or an until that
--- is ahead of this transaction (it began earlier, or reads from a lagging replica).
+-- Raises PB001, PB009, 22004 or 22023 for an invalid offset, or 55000 for an offset of another server, an until that
+-- is ahead of this transaction (it began earlier, or reads from a lagging replica), or if retention has deleted jobs
+-- that finished since after.
 create or replace function pgbaton.ended_jobs(
     after jsonb, until jsonb, queue text default null, first_id bigint default null, last_id bigint default null
 )
@@ -20,6 +21,7 @@ begin
     perform pgbaton._check_offset('after', after);
     perform pgbaton._check_offset('until', until);
     perform pgbaton._check_offset_reached(after, until);
+    perform pgbaton._check_retained(after, v_queue_ids, coalesce(first_id, 0));
     return query
     select
         j.id, q.name, l.job_type, l.tags, l.priority, j.singleton_key, e.state, e.resolution, e.attempt, j.payload,

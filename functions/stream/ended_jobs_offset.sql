@@ -6,7 +6,8 @@
 -- finished by now.
 --
 -- Reads what finished or failed since an hour before after, and what vacuum has not summarized yet.
--- Raises PB001, PB009, 22023 for an invalid offset, or 55000 for an offset of another server.
+-- Raises PB001, PB009, 22023 for an invalid offset, or 55000 for an offset of another server, or if retention has
+-- deleted jobs that finished since after.
 create or replace function pgbaton.ended_jobs_offset(after jsonb default null, queue text default null)
 returns jsonb
 language plpgsql volatile security definer
@@ -48,6 +49,8 @@ begin
         bool_or(v_queue_ids is null or e.queue_id = any (v_queue_ids)) as has_jobs
     into v_ended
     from pgbaton._finished_between(after, v_until) as e;
+    -- After the scan, so that it covers what retention deleted before that.
+    perform pgbaton._check_retained(after, v_queue_ids, 0);
 
     -- The offset stays unchanged while no job finishes, but must not fall so far behind that 32-bit xids wrap around.
     if v_oldest - coalesce((after ->> 'xid')::bigint, 0) > 16777216 or v_ended.has_jobs then

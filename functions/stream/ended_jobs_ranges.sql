@@ -1,6 +1,7 @@
 -- Splits what ended_jobs will return between two offsets into id ranges that can be read in parallel: at most
 -- max_ranges, each of about jobs_per_range jobs or more. Returns no row if there are no jobs. Reads what finished or
--- failed since an hour before after, and what vacuum has not summarized yet. Raises what ended_jobs raises.
+-- failed since an hour before after, and what vacuum has not summarized yet. Raises what ended_jobs raises for
+-- invalid offsets.
 create or replace function pgbaton.ended_jobs_ranges(
     after jsonb,
     until jsonb,

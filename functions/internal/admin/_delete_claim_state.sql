@@ -14,6 +14,7 @@ begin
     where w.kind in ('lane', 'turn') and w.lane_id = l.id and l.queue_id = queue.id
         and (w.kind = 'lane' or pgbaton._is_tenant_lane(l.id));
     delete from pgbaton.watermark as w where w.kind = 'turn' and w.lane_id = queue.id;
+    delete from pgbaton.retention_mark as m where m.queue_id = queue.id;
     delete from pgbaton.rewind as r using pgbaton.lane as l where r.lane_id = l.id and l.queue_id = queue.id;
     delete from pgbaton.lane as l where l.queue_id = queue.id;
 end;

@@ -14,9 +14,10 @@ begin
     -- such edges are visible here.
     v_parents := pgbaton._parents_of_live_jobs(spans);
     v_ids := array(select generate_series(s.lo, s.hi) from unnest(spans) as s);
+    select array_agg(s.lo), array_agg(s.hi) into v_los, v_his from unnest(spans) as s;
+    v_addresses := pgbaton._lock_history_rows(v_los, v_his, look_back => 0);
+    perform pgbaton._mark_retention(v_addresses, v_parents);
     if v_parents = '{}' then
-        select array_agg(s.lo), array_agg(s.hi) into v_los, v_his from unnest(spans) as s;
-        v_addresses := pgbaton._lock_history_rows(v_los, v_his, look_back => 0);
         delete from pgbaton.job_history as h where h.ctid = any (v_addresses);
     else
         v_ids := array(select unnest(v_ids) except select unnest(v_parents));

@@ -93,8 +93,9 @@ class FinishedJobStreamReader(DataSourceStreamReader, SupportsTriggerAvailableNo
         if self._most is not None:
             per_range, most_ranges = max(per_range, self._most // self._partitions), MOST_RANGES
         firsts = self._firsts(after, until, per_range, most_ranges)
-        if not firsts:
+        if after == until:
             return []
+        # Even without jobs there is one range, whose read fails if retention has deleted them.
         starts = [read + 1, *(first for first in firsts if read + 1 < first <= last)]
         ends = [*(first - 1 for first in starts[1:]), last]
         return [

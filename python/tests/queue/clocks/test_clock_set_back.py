@@ -41,6 +41,7 @@ MENDED = {
 }
 KEPT_FOR_LONGER = {
     ("job_history", "finished_at"),
+    ("retention_mark", "finished_at"),
     ("dedup", "created_at"),
     ("lease_failure", "failed_at"),
     ("baton_lock", "expires_at"),
