@@ -35,24 +35,16 @@ from pgbaton.spark._write.protocol import (
 )
 from pgbaton.spark._write.stage import Stage
 
+REDACTION = "spark.sql.redaction.options.regex"
+DSN_OPTIONS = "(?i:^dsn(_read)?$)"
+
 
 @plain_errors()
 def register(spark: SparkSession) -> None:
     """Makes `format("pgbaton")` known to a session; on Spark Connect, to the server's.
 
-    Call it in each thread that uses the format.
-
-    The package must be where Spark runs its Python (`pgbaton spark-zip`). Batch and streaming
-    write take the columns of the view enqueue_inbox (payload, singleton_key, priority, job_type,
-    tags, run_at, dedup_id, order_no, after, on_failed), expires_at, expires_in, and these options:
-
-    - `dsn`: connection string; `password`: its password, which Spark then keeps out of its plans
-    - `queue`: the destination queue
-    - `run_id` (batch): name of the run; sent again under the same name it is enqueued once.
-      Default a new one for each write, which still is enqueued once however often Spark repeats
-      its tasks.
-    - `stream_id` (streaming, required): name of the stream; each of its micro-batches is enqueued
-      once
+    Call it in each thread that uses the format. It also adds the options `dsn` and `dsn_read` to
+    the session's `spark.sql.redaction.options.regex`, so that no plan shows a password.
 
     Args:
         spark (SparkSession): the session.
@@ -62,6 +54,9 @@ def register(spark: SparkSession) -> None:
             are asked once for each session, unless they run the Python of this process.
     """
     require_workers(spark)
+    hidden = spark.conf.get(REDACTION)
+    if DSN_OPTIONS not in hidden:
+        spark.conf.set(REDACTION, f"{hidden}|{DSN_OPTIONS}")
     spark.dataSource.register(PgbatonDataSource)
     if not is_connect(spark):
         # Spark 4.3 looks Python's data sources up in the session that is active in this thread.

@@ -32,7 +32,7 @@ class Option:
 
 OPTIONS = (
     Option("dsn", "required", ALL_USES, "connection string or URL"),
-    Option("password", "that of the dsn", ALL_USES, "its password, kept out of Spark's plans"),
+    Option("password", "that of the dsn", ALL_USES, "its password"),
     Option("dsn_read", "the dsn", BOTH_READS, "where to read instead, for example a standby"),
     Option("queue", "all; required to write", ALL_USES, "the queue"),
     Option("jobs", "finished", ("read",), "finished, live or all"),
@@ -71,11 +71,8 @@ def checked(options: Mapping[str, str], use: Use) -> dict[str, str]:
 
 def refuse_path(given: Mapping[str, str]) -> None:
     """Raises ValueError for a path passed to `load`, `save` or `start`."""
-    for name in ("path", "paths"):
-        if name in given:
-            raise ValueError(
-                f'pgbaton takes no path, but got "{given[name]}": use the options dsn and queue'
-            )
+    if given.keys() & {"path", "paths"}:  # not shown, since it may be a DSN
+        raise ValueError("pgbaton takes no path: use the options dsn and queue")
 
 
 def _advice(name: str, known: Mapping[str, str], use: Use) -> str:

@@ -218,7 +218,7 @@ def test_a_named_run_is_enqueued_once(
         ('column "payload" holds a map<int,int>', "map(1, 2) as payload", {}),
         ('there is no option "colour"', "'1' as payload", {"colour": "red"}),
         ('there is no option "stream_id"', "'1' as payload", {"stream_id": "s"}),
-        ('takes no path, but got "jobs"', "'1' as payload", {"path": "jobs"}),
+        ("takes no path", "'1' as payload", {"path": "jobs"}),
         ("run_id is empty", "'1' as payload", {"run_id": ""}),
         ('queue "nope" does not exist', "'1' as payload", {"queue": "nope"}),
         (

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -11,9 +12,11 @@ import psycopg
 import pytest
 from pyspark.sql import DataFrame, SparkSession
 
+from pgbaton import Client
 from pgbaton.spark import register
 from pgbaton.spark._read.stream_reader import FinishedJobStreamReader
 from pgbaton.spark._views import FINISHED, schema_of
+from pgbaton.testing import advance_clock
 
 Conn = psycopg.Connection[Any]
 
@@ -210,3 +213,28 @@ def test_bad_options_are_named(dsn: str, spark: SparkSession) -> None:
     ):
         with pytest.raises(ValueError, match=message):
             FinishedJobStreamReader(options, schema_of(FINISHED))
+
+
+def test_no_plan_shows_a_password(spark: SparkSession, capsys: pytest.CaptureFixture[str]) -> None:
+    register(spark)
+    url, keywords = "postgresql://ann:hunter2@db/shop", "host=db sslpassword=hunter2"
+    stream = spark.readStream.format("pgbaton").options(DSN=url, dsn_read=keywords)
+    stream.load().explain(extended=True)
+    view = f"create temporary view hidden (payload string) using pgbaton options (dsn '{url}')"
+    print(spark.sql(f"explain extended {view}").first().plan)
+    plans = capsys.readouterr().out
+    assert "redacted" in plans
+    assert "hunter2" not in plans
+
+
+def test_a_batch_fails_if_retention_has_deleted_all_its_jobs(dsn: str, conn: Conn, claimed):
+    reader = FinishedJobStreamReader({"dsn": dsn, "startingOffsets": "latest"}, schema_of(FINISHED))
+    start = reader.initialOffset()
+    complete(conn, *claimed)
+    end = reader.initialOffset()
+    for _ in range(4):
+        advance_clock(Client(connection=conn), timedelta(days=5))
+        conn.execute("select pgbaton.run_maintenance()")
+    [part] = reader.partitions(start, end)
+    with pytest.raises(Exception, match='retention has deleted jobs of queue "mail"'):
+        list(reader.read(part))
