@@ -1,4 +1,5 @@
--- The progress of one of the caller's runs, with a row for each queue that received its jobs. Reads the jobs of the run
+-- The progress of one of the caller's runs, with a row for each queue that received its jobs. The earlier jobs that
+-- duplicate rows stand for count as its own, and as gone if the caller may not read them. Reads the jobs of the run
 -- that still exist.
 -- Raises 42704 (no such run), PB009 (another role enqueued it, and you may not monitor its queue), 22004 or 22023.
 create or replace function pgbaton.spark_report(run_id text)
@@ -15,13 +16,32 @@ declare
 begin
     perform pgbaton._require_own_jobs(run_id, v_queue_ids, 0, 9223372036854775807);
     return query
-    with enqueued as materialized (
-        select g.queue_id, sum(g.jobs)::bigint as jobs from pgbaton.enqueue_range as g
-        where g.run_id = spark_report.run_id and (v_queue_ids is null or g.queue_id = any (v_queue_ids))
-        group by g.queue_id
+    with duplicates as materialized (
+        select distinct n.queue_id, d.id, d.state, d.claimed_at, d.ended_at
+        from pgbaton._run_duplicates(run_id, v_queue_ids, 0, 9223372036854775807) as d
+        cross join lateral (
+            select o.queue_id from pgbaton.enqueue_duplicate as o
+            where o.run_id = spark_report.run_id and o.job_id = d.id
+            limit 1
+        ) as n
+    ), enqueued as materialized (
+        select j.queue_id, sum(j.jobs)::bigint as jobs
+        from (
+            select g.queue_id, g.jobs from pgbaton.enqueue_range as g
+            where g.run_id = spark_report.run_id and (v_queue_ids is null or g.queue_id = any (v_queue_ids))
+            union all
+            select d.queue_id, 1 from duplicates as d
+        ) as j
+        group by j.queue_id
     ), spans as materialized (
         select s.*, s.hi - s.lo + 1 as jobs, pgbaton._run_class(s.state) as class
-        from pgbaton._spans_of_run(run_id, v_queue_ids, 0, 9223372036854775807) as s
+        from (
+            select n.queue_id, n.lo, n.hi, n.state, n.claimed_at, n.ended_at
+            from pgbaton._spans_of_run(run_id, v_queue_ids, 0, 9223372036854775807) as n
+            union all
+            select d.queue_id, d.id, d.id, d.state, d.claimed_at, d.ended_at from duplicates as d
+            where d.state is not null
+        ) as s
     ), counted as (
         select
             s.queue_id,

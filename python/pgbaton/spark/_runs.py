@@ -8,30 +8,32 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from psycopg import sql
 from psycopg.rows import class_row, dict_row
 from pyspark.sql import DataFrame, SparkSession
-from pyspark.sql import functions as F
-from pyspark.sql.types import DataType, StructType
+from pyspark.sql.types import DataType
 
 from pgbaton._util.safe_log import SafeLog
 from pgbaton.models import JobProgress
 from pgbaton.spark import _databases
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import plain_errors
-from pgbaton.spark._field_names import renamer
-from pgbaton.spark._ranges import DEFAULT_PARTITIONS, IdRange, check_partitions
+from pgbaton.spark._ranges import DEFAULT_PARTITIONS, check_partitions
+from pgbaton.spark._read.frames import frame_of, json_types
 from pgbaton.spark._remaining import UNFINISHED, blocked_by, count
-from pgbaton.spark._typed import data_type, parsed
-from pgbaton.spark._views import OUTCOME, TENANT, csv_list, schema_of
+from pgbaton.spark._views import OUTCOME, csv_list, schema_of
 from pgbaton.spark._workers import require_workers
 from pgbaton.spark._write.enqueue import Enqueued
 
 if TYPE_CHECKING:
     import pyarrow as pa
 
+# The first and last id, and whether to read the duplicates instead of the run's own jobs.
+type Part = tuple[int, int, bool]
+
+DUPLICATES = (0, 2**63 - 1, True)
 # What one statement of a task reads.
 MOST_JOBS_AT_ONCE = 50_000
 FIRST_PAUSE = 0.05
@@ -44,7 +46,7 @@ PROGRESS = (
 )
 LONGEST_PAUSE = 2.0
 PAUSE_PER_SECOND_OF_COUNTING = 20
-ALL_IDS = IdRange(0, 2**63 - 1)
+SCHEMA = schema_of(OUTCOME)
 log = SafeLog(logging.getLogger("pgbaton.spark"))
 
 
@@ -63,6 +65,7 @@ class RunReport:
 
     queue: str
     enqueued: int
+    """Its jobs, with the earlier ones that its duplicate rows stand for."""
     waiting: int
     """Jobs that wait, also those that will be tried again."""
     running: int
@@ -72,7 +75,7 @@ class RunReport:
     stopped: int
     """Cancelled, expired, or ended otherwise."""
     gone: int
-    """Deleted, or removed by retention."""
+    """Deleted, removed by retention, or another producer's that you may not read."""
     p95: timedelta | None
     """95th percentile of the time from claim to completion; None if no job has completed."""
     errors: list[ErrorCount]
@@ -126,18 +129,16 @@ def wait(
     *,
     timeout: timedelta | None = None,
     partitions: int = DEFAULT_PARTITIONS,
-    until_resumed: bool = True,
-    include_duplicates: bool = False,
+    include_duplicates: Literal[True] = True,
     payload_schema: str | DataType | None = None,
     result_schema: str | DataType | None = None,
-    include_tenant: bool = False,
 ) -> DataFrame:
     """Waits until each job of a run has finished or is blocked, and returns their outcomes.
 
     A permanently failed job counts as finished, until an operator retries it. Jobs that it blocks
-    are returned as they are, and a warning says what blocks them. Rows that are not enqueued yet
-    are not waited for: let `enqueue` return first. The driver polls at intervals of up to two
-    seconds.
+    are returned as they are, and a warning says what blocks them. It also waits for paused jobs,
+    and for the earlier jobs of duplicate rows. Let `enqueue` return first. The driver polls at
+    intervals of up to two seconds.
 
     Args:
         spark (SparkSession): the session that reads.
@@ -146,12 +147,9 @@ def wait(
         run_id (str | Enqueued): what `enqueue` returned, or its run_id.
         timeout (timedelta): how long to wait; default as long as it takes. Zero checks once.
         partitions (int): maximum number of tasks that read the outcomes in parallel.
-        until_resumed (bool): keep waiting for the jobs of a paused queue or key; default true.
-            With false they count as blocked.
-        include_duplicates (bool): as for `outcomes`. Those earlier jobs are not waited for.
+        include_duplicates (bool): as for `outcomes`.
         payload_schema (str | DataType): as for `outcomes`.
         result_schema (str | DataType): as for `outcomes`.
-        include_tenant (bool): as for `outcomes`.
 
     Returns:
         DataFrame: as that of `outcomes`.
@@ -161,18 +159,17 @@ def wait(
         psycopg.errors.UndefinedObject: there is no such run.
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
-    check_partitions(partitions)
-    run_id = _run_id(run_id)
-    kinds = _kinds(spark, payload=payload_schema, result=result_schema)  # raises before the wait
     deadline = None if timeout is None else time.monotonic() + timeout.total_seconds()
-    for target in _targets(dsn):
-        for cause in _wait_for(target, run_id, deadline, until_resumed):
-            log.warning('pgbaton: run "%s" has jobs that need an operator: %s', run_id, cause)
-    return outcomes(
+    # Made first, so that a wrong argument raises before the wait.
+    rows = outcomes(
         spark, dsn, run_id, partitions=partitions, include_duplicates=include_duplicates,
-        payload_schema=kinds.get("payload"), result_schema=kinds.get("result"),
-        include_tenant=include_tenant,
+        payload_schema=payload_schema, result_schema=result_schema,
     )  # fmt: skip
+    run_id = _run_id(run_id)
+    for target in _targets(dsn):
+        for cause in _wait_for(target, run_id, deadline):
+            log.warning('pgbaton: run "%s" has jobs that need an operator: %s', run_id, cause)
+    return rows
 
 
 @plain_errors()
@@ -182,12 +179,13 @@ def outcomes(
     run_id: str | Enqueued,
     *,
     partitions: int = DEFAULT_PARTITIONS,
-    include_duplicates: bool = False,
+    include_duplicates: Literal[True] = True,
     payload_schema: str | DataType | None = None,
     result_schema: str | DataType | None = None,
-    include_tenant: bool = False,
 ) -> DataFrame:
     """The current state of each job of a run, including unfinished ones.
+
+    A dedup_id that an earlier job already had gets that job's outcome, without key and payload.
 
     Args:
         spark (SparkSession): the session that reads.
@@ -195,41 +193,35 @@ def outcomes(
             With a list, all are read, and `database` has the index of each.
         run_id (str | Enqueued): what `enqueue` returned, or its run_id.
         partitions (int): maximum number of tasks that read in parallel.
-        include_duplicates (bool): add a row for each dedup_id that an earlier job already had,
-            with that job's outcome but no key or payload, and the column is_duplicate. Default
-            false.
+        include_duplicates (bool): always true.
         payload_schema (str | DataType): parse the payloads, such as "name string, age int". Names
             match in any case. A value that does not fit fails the action. Default: JSON text.
         result_schema (str | DataType): the same for the results.
-        include_tenant (bool): add the last column `tenant`, which is null for a job without one and
-            for a duplicate. Default false.
 
     Returns:
         DataFrame: one row for each job: id, queue, part (0 unless sent to enqueue_inbox),
         singleton_key, payload, state, resolution, attempt, claimed_at, ended_at, last_error,
-        result, dedup_id. Every action reads again. A null state means that the job no longer
-        exists.
+        result, dedup_id, is_duplicate. Every action reads again. A null state means that the job no
+        longer exists, or is another producer's.
 
     Raises:
         psycopg.errors.UndefinedObject: there is no such run.
         ImportError: Spark's Python workers have no pgbaton or no psycopg.
     """
     check_partitions(partitions)
+    if include_duplicates is not True:
+        raise ValueError('outcomes always include duplicates: filter by "not is_duplicate"')
     run_id = _run_id(run_id)
-    kinds = _kinds(spark, payload=payload_schema, result=result_schema)
+    kinds = json_types(spark, payload=payload_schema, result=result_schema)
     require_workers(spark)
-    schema = schema_of(OUTCOME | TENANT if include_tenant else OUTCOME)
-    frames = (
-        _outcomes(spark, target, run_id, partitions, include_duplicates, schema, kinds)
-        for target in _targets(dsn)
-    )
-    rows = _databases.combined(dsn, frames)
-    # Last, so that `database` keeps its position.
-    added = [name for name in ("dedup_id", "is_duplicate", "tenant") if name in rows.columns]
-    rows = rows.select(*(name for name in rows.columns if name not in added), *added)
-    for name, kind in kinds.items():
-        rows = parsed(rows, name, kind)
-    return rows
+
+    def read(target: Target) -> DataFrame:
+        parts = _parts(target, run_id, partitions)
+        return frame_of(spark, partial(_read, target, run_id), parts, SCHEMA, partitions, kinds)
+
+    rows = _databases.combined(dsn, map(read, _targets(dsn)))
+    last = ["dedup_id", "is_duplicate"]  # so that `database` keeps its position
+    return rows.select(*(name for name in rows.columns if name not in last), *last)
 
 
 def _run_id(run: str | Enqueued) -> str:
@@ -240,43 +232,11 @@ def _run_id(run: str | Enqueued) -> str:
     return run if isinstance(run, str) else run.run_id
 
 
-def _kinds(spark: SparkSession, **schemas: str | DataType | None) -> dict[str, DataType]:
-    """The types of the columns that have a schema."""
-    return {
-        name: data_type(spark, schema, f"{name}_schema")
-        for name, schema in schemas.items()
-        if schema is not None
-    }
-
-
 def _targets(dsn: str | Sequence[str]) -> list[Target]:
     return [Target.resolve(each) for each in _databases.listed(dsn)]
 
 
-def _outcomes(
-    spark: SparkSession,
-    target: Target,
-    run_id: str,
-    partitions: int,
-    include_duplicates: bool,
-    schema: StructType,
-    kinds: dict[str, DataType],
-) -> DataFrame:
-    def read(ranges: list[IdRange], are_duplicates: bool) -> DataFrame:
-        return spark.range(0, len(ranges), 1, max(1, min(partitions, len(ranges)))).mapInArrow(
-            partial(_read_outcomes, target, run_id, ranges, are_duplicates, schema, kinds), schema
-        )
-
-    own = read(_ranges(target, run_id, partitions), are_duplicates=False)
-    if not include_duplicates:
-        return own
-    earlier = read([ALL_IDS], are_duplicates=True).withColumn("is_duplicate", F.lit(True))
-    return own.withColumn("is_duplicate", F.lit(False)).union(earlier)
-
-
-def _wait_for(
-    target: Target, run_id: str, deadline: float | None, until_resumed: bool
-) -> list[str]:
+def _wait_for(target: Target, run_id: str, deadline: float | None) -> list[str]:
     """Returns what blocks the remaining jobs, if there are any."""
     place, pause, has_paused, next_count = 0, FIRST_PAUSE, False, 0.0
     while True:
@@ -294,7 +254,7 @@ def _wait_for(
         if is_late or started >= next_count:
             rows = _progress(target, run_id)
             is_paused = any("paused" in (row.cause or "") for row in rows)
-            if not count(rows, *UNFINISHED) and not (is_paused and until_resumed):
+            if not count(rows, *UNFINISHED) and not is_paused:
                 return blocked_by(rows)
             if is_late:
                 left = count(rows, *UNFINISHED, "blocked")
@@ -318,40 +278,25 @@ def _unended(target: Target, run_id: str, place: int) -> int | None:
     return None if found is None else int(found)
 
 
-def _ranges(target: Target, run_id: str, partitions: int) -> list[IdRange]:
-    """Ranges of the run of about as many jobs, at least one for each task."""
+def _parts(target: Target, run_id: str, partitions: int) -> list[Part]:
+    """Ranges of the run of about as many jobs, at least one for each task, and its duplicates."""
     with target.connect() as connection:
         [(jobs,)] = connection.execute(
             "select coalesce(sum(jobs), 0) from pgbaton.spark_run(%s)", [run_id]
         ).fetchall()
         most = min(max(1, -(-int(jobs) // partitions)), MOST_JOBS_AT_ONCE)
-        rows = connection.execute(
-            "select first_id, last_id from pgbaton.spark_ranges(%s, %s)", [run_id, most]
+        own = connection.execute(
+            "select first_id, last_id, false from pgbaton.spark_ranges(%s, %s)", [run_id, most]
         ).fetchall()
-    return [IdRange(*row) for row in rows]
+    return [*own, DUPLICATES]
 
 
-def _read_outcomes(
-    target: Target,
-    run_id: str,
-    ranges: list[IdRange],
-    are_duplicates: bool,
-    schema: StructType,
-    kinds: dict[str, DataType],
-    numbers: Iterator[pa.RecordBatch],
-) -> Iterator[pa.RecordBatch]:
-    import pyarrow as pa
-
+def _read(target: Target, run_id: str, part: Part) -> Iterator[pa.RecordBatch]:
     from pgbaton.spark._arrow import read_batches
 
-    renamers = {schema.names.index(name): renamer(kind) for name, kind in kinds.items()}
-    for number in (n for batch in numbers for n in batch.column(0).to_pylist()):
-        query = sql.SQL("select {} from pgbaton.spark_outcomes({}, {}, {}, {})").format(
-            csv_list(schema), run_id, ranges[number].first, ranges[number].last, are_duplicates
-        )
-        with target.connect() as connection:
-            for batch in read_batches(connection, query, schema):
-                columns = batch.columns
-                for at, rename in renamers.items():
-                    columns[at] = pa.array(map(rename, columns[at].to_pylist()), columns[at].type)
-                yield pa.RecordBatch.from_arrays(columns, schema=batch.schema)
+    query = sql.SQL(
+        "select {0} from pgbaton.spark_outcomes({1}, {2}, {3}, {4}),"
+        " cast({4} as text) as is_duplicate"
+    ).format(csv_list(SCHEMA), run_id, *part)
+    with target.connect() as connection:
+        yield from read_batches(connection, query, SCHEMA)

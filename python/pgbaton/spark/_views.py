@@ -5,6 +5,7 @@ from __future__ import annotations
 from psycopg import sql
 from pyspark.sql.types import (
     ArrayType,
+    BooleanType,
     DataType,
     IntegerType,
     LongType,
@@ -46,8 +47,8 @@ OUTCOME: dict[str, DataType] = {
     **{"id": _LONG, "queue": _TEXT, "part": _INT, "singleton_key": _TEXT, "payload": _TEXT},
     **{"state": _TEXT, "resolution": _TEXT, "attempt": _INT, "claimed_at": _INSTANT},
     **{"ended_at": _INSTANT, "last_error": _TEXT, "result": _TEXT, "dedup_id": _TEXT},
+    "is_duplicate": BooleanType(),
 }
-TENANT: dict[str, DataType] = {"tenant": _TEXT}
 
 
 def schema_of(columns: dict[str, DataType]) -> StructType:

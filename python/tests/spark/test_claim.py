@@ -193,16 +193,15 @@ def test_the_lease_is_extended_until_all_is_settled(
     spark: SparkSession, dsn: str, conn: Conn, jobs: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     beats = watch_heartbeats(monkeypatch)
-    with claim(spark, dsn, "mail", 5, lease=timedelta(seconds=3), worker_id="us") as held:
-        assert held.worker_id == "us"
+    with claim(spark, dsn, "mail", 5, lease=timedelta(seconds=3)) as held:
         [before] = conn.execute("select min(lease_until) from pgbaton.live_jobs").fetchone()
         cancelled = min(held.open_ids)
         conn.execute("select pgbaton.cancel_jobs(null, array[%s::bigint])", [cancelled])
         beats.wait_for_next()
         [after] = conn.execute("select min(lease_until) from pgbaton.live_jobs").fetchone()
         assert after > before
-        assert held.cancelled_ids == {cancelled}
-        [beating] = [t for t in threading.enumerate() if t.name == "pgbaton claim us"]
+        assert cancelled in held.open_ids
+        [beating] = [t for t in threading.enumerate() if held.worker_id in t.name]
         conn.execute("select pgbaton.reset_running_jobs('mail')")
         beating.join(60)
         assert not beating.is_alive(), "what is lost is not extended"

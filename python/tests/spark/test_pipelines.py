@@ -14,7 +14,7 @@ from drivers import Work, until
 from pyspark.sql import functions as F
 
 from pgbaton import Client, Fail, RunExists, _assemble
-from pgbaton.spark import Processed, enqueue, outcomes, process, wait
+from pgbaton.spark import Processed, enqueue, process
 
 ROOT = _assemble.source_root()
 HOUR = timedelta(hours=1)
@@ -95,7 +95,7 @@ def test_a_slow_tenant_is_warned_of_or_left_for_later(spark, dsn, client, queues
     client.set_tenant_mode("mail")
     client.set_tenant_limits("mail", "slow", rate_count=2, rate_interval=HOUR)
     rows = spark.sql("values ('slow'), ('slow'), ('slow'), ('fast'), (null)")
-    run = enqueue(rows, dsn, "mail", tenant="col1", partitions=1)
+    enqueue(rows, dsn, "mail", tenant="col1", partitions=1)
     done = process(spark, dsn, "mail", lambda job: None, tasks=1, rates_as_delays=True)
     assert (done.completed, done.scheduled, done.unfinished) == (4, 1, 0)
     assert "waits for the rate limit" in done.waiting_for[0]
@@ -108,11 +108,6 @@ def test_a_slow_tenant_is_warned_of_or_left_for_later(spark, dsn, client, queues
         finally:
             client.set_tenant_limits("mail", "slow", reset=["all"])
         assert call.result().completed == 1
-
-    before = outcomes(spark, [dsn], run, include_duplicates=True).columns
-    read = wait(spark, [dsn], run, include_duplicates=True, include_tenant=True)
-    assert read.columns == [*before, "tenant"]
-    assert sorted(str(row.tenant) for row in read.collect()) == ["None", "fast", *["slow"] * 3]
 
 
 def options_for(source):

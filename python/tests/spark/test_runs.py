@@ -15,7 +15,7 @@ from psycopg.conninfo import make_conninfo
 from pyspark.sql import SparkSession
 
 from pgbaton import _assemble
-from pgbaton.spark import ErrorCount, _runs, enqueue, outcomes, run_report, wait
+from pgbaton.spark import ErrorCount, _runs, enqueue, outcomes, read_history, run_report, wait
 
 Conn = psycopg.Connection[Any]
 
@@ -170,14 +170,13 @@ def test_wait_returns_when_only_blocked_jobs_remain(spark, dsn, conn, queues, ca
         work_off(conn, "orders")
     with pytest.raises(TimeoutError, match=r"2 jobs .* their key is paused, such as 'bob'"):
         wait(spark, dsn, "day", timeout=timedelta(0))
-    ended = wait(spark, dsn, "day", until_resumed=False, partitions=1)
-    assert sorted(row["state"] for row in ended.collect()) == [
-        "completed", "failed", "pending", "waiting"
-    ]  # fmt: skip
-    assert re.search(r"a failed job holds their key, such as job \d+ of key 'ann'", caplog.text)
     conn.execute("select pgbaton.resume_key('orders', 'bob')")
     work_off(conn, "orders")
-    wait(spark, dsn, "day")
+    ended = wait(spark, dsn, "day", partitions=1)
+    assert sorted(row["state"] for row in ended.collect()) == [
+        "completed", "completed", "failed", "waiting"
+    ]  # fmt: skip
+    assert re.search(r"a failed job holds their key, such as job \d+ of key 'ann'", caplog.text)
 
 
 def test_typed_outcomes_join_back_to_every_row(spark, dsn, conn, queues, method):
@@ -185,12 +184,15 @@ def test_typed_outcomes_join_back_to_every_row(spark, dsn, conn, queues, method)
     given = {"dedup": "event", "payload": ["n"], "partitions": 1, "method": method}
     enqueue(rows.where("n < 3"), dsn, "mail", **given)
     done = enqueue(rows.union(rows), dsn, "mail", **given)
+    repeated = enqueue(rows.where("n < 3"), dsn, "mail", **given)
+    with pytest.raises(TimeoutError, match="2 jobs"):
+        wait(spark, dsn, repeated, timeout=timedelta(0))
+    with pytest.raises(ValueError, match="not is_duplicate"):
+        outcomes(spark, dsn, done, include_duplicates=False)
     work_off(conn, "mail")
-    assert outcomes(spark, dsn, done.run_id, partitions=1).count() == done.inserted == 2
-    ended = wait(
-        spark, dsn, done.run_id, partitions=1, include_duplicates=True, payload_schema="n int",
-        result_schema="int",
-    )  # fmt: skip
+    history = read_history(spark, dsn, partitions=1, payload_schema="N int", result_schema="int")
+    assert dict(history.select("payload.N", "result").collect()) == {1: 1, 2: 2, 3: 3, 4: 4}
+    ended = wait(spark, dsn, done.run_id, partitions=1, payload_schema="n int", result_schema="int")
     joined = rows.join(ended, rows.event == ended.dedup_id)
     found = joined.select("n", "result", "payload.n", "is_duplicate").collect()
     assert sorted(map(tuple, found)) == [

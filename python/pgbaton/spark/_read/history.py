@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import json
-import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import astuple
 from datetime import datetime
 from enum import Enum
-from functools import partial
-from typing import TYPE_CHECKING
 
 from psycopg import sql
 from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql.types import (
+    DataType,
     IntegerType,
     LongType,
     StringType,
@@ -26,13 +24,11 @@ from pgbaton.client import Client
 from pgbaton.spark import _databases, _jdbc
 from pgbaton.spark._errors import plain_errors
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, IdRange
+from pgbaton.spark._read.frames import frame_of, json_types
 from pgbaton.spark._read.reader import JobReader
 from pgbaton.spark._read.snapshot import Snapshot, snapshot_statement
 from pgbaton.spark._views import select_list
 from pgbaton.spark._workers import require_workers
-
-if TYPE_CHECKING:
-    import pyarrow as pa
 
 BLOCKED = StructType(
     [
@@ -63,8 +59,10 @@ def read_history(
     since: datetime | None = None,
     until: datetime | None = None,
     dsn_read: str | Sequence[str] | None = None,
+    payload_schema: str | DataType | None = None,
+    result_schema: str | DataType | None = None,
 ) -> DataFrame:
-    """Finished jobs, as in the view finished_jobs; payload and result are JSON text.
+    """Finished jobs, as in the view finished_jobs.
 
     Every action on the DataFrame reads again, in ranges of ids with about equally many jobs, which
     this call has measured. Pass filters here to have the database apply them: Spark applies the
@@ -87,6 +85,8 @@ def read_history(
         since (datetime): only jobs that finished then or later; in UTC if it has no time zone.
         until (datetime): only jobs that finished before that.
         dsn_read (str | list[str]): where to read instead, for example a standby; it may be behind.
+        payload_schema (str | DataType): as for `outcomes`; default JSON text.
+        result_schema (str | DataType): as for `outcomes`; default JSON text.
 
     Raises:
         ValueError: no partitions, or a column that is missing.
@@ -107,19 +107,21 @@ def read_history(
     if columns is not None:
         options["columns"] = json.dumps(list(columns))
     options |= {n: at.isoformat() for n, at in (("since", since), ("until", until)) if at}
-    return _databases.combined(dsn, (_history(spark, {**options, "dsn": s}) for s in sources))
+    kinds = json_types(spark, payload=payload_schema, result=result_schema)
+    if kinds and columns is not None and not {"id", *kinds} <= set(columns):
+        raise ValueError(f"columns must have id and {' and '.join(kinds)}, which has a schema")
+    return _databases.combined(dsn, (_history(spark, options | {"dsn": s}, kinds) for s in sources))
 
 
-def _history(spark: SparkSession, options: dict[str, str]) -> DataFrame:
+def _history(spark: SparkSession, options: dict[str, str], kinds: dict[str, DataType]) -> DataFrame:
     schema = JobReader.default_schema(options)
     reader = JobReader(options, schema)
     ranges = reader.partitions()
-    if _has_jdbc(spark, reader):
+    # Only Python matches the names of a schema in any case.
+    if not kinds and _jdbc.obstacle(spark, reader.target) is None:
         return _through_jdbc(spark, reader, schema, ranges)
     require_workers(spark)
-    return spark.range(0, len(ranges), 1, len(ranges)).mapInArrow(
-        partial(_read_ranges, reader, ranges), schema
-    )
+    return frame_of(spark, reader.read, ranges, schema, len(ranges), kinds)
 
 
 @plain_errors()
@@ -156,14 +158,6 @@ def _blocked(spark: SparkSession, dsn: str, queue: str | None) -> DataFrame:
     return spark.createDataFrame(rows, BLOCKED)
 
 
-def _has_jdbc(spark: SparkSession, reader: JobReader) -> bool:
-    """Whether Spark can read through JDBC. If not, a one-line notice says why."""
-    obstacle = _jdbc.obstacle(spark, reader.target)
-    if obstacle is not None:
-        print(f"pgbaton: reading through psycopg: {obstacle}", file=sys.stderr)
-    return obstacle is None
-
-
 def _through_jdbc(
     spark: SparkSession, reader: JobReader, schema: StructType, ranges: list[IdRange]
 ) -> DataFrame:
@@ -185,10 +179,3 @@ def _through_jdbc(
         predicates=[f"range_id between {ids.first} and {ids.last}" for ids in ranges],
         properties=properties,
     ).drop("range_id")
-
-
-def _read_ranges(
-    reader: JobReader, ranges: list[IdRange], numbers: Iterator[pa.RecordBatch]
-) -> Iterator[pa.RecordBatch]:
-    for number in (n for batch in numbers for n in batch.column(0).to_pylist()):
-        yield from reader.read(ranges[number])

@@ -54,23 +54,19 @@ def id_buckets(tokens: dict[int, int], partitions: int) -> list[Bucket]:
     ]
 
 
-def read_buckets(
-    target: Target, buckets: list[Bucket], schema: StructType, numbers: Iterator[pa.RecordBatch]
-) -> Iterator[pa.RecordBatch]:
+def read_bucket(target: Target, schema: StructType, bucket: Bucket) -> Iterator[pa.RecordBatch]:
     from pgbaton.spark._arrow import read_batches
 
-    for number in (n for batch in numbers for n in batch.column(0).to_pylist()):
-        bucket = buckets[number]
-        query = sql.SQL("select {} from pgbaton.claimed_jobs({}, {}, {})").format(
-            csv_list(schema), bucket.lease_token, bucket.first, bucket.last
+    query = sql.SQL("select {} from pgbaton.claimed_jobs({}, {}, {})").format(
+        csv_list(schema), bucket.lease_token, bucket.first, bucket.last
+    )
+    if batches := bucket.key_batches:
+        query += sql.SQL(
+            " join unnest({}::bigint[], {}::integer[]) with ordinality"
+            " as b (id, batch_position, ordinal) using (id) order by b.ordinal"
+        ).format(
+            [job_id for batch in batches for job_id in batch],
+            [position for batch in batches for position in range(len(batch))],
         )
-        if batches := bucket.key_batches:
-            query += sql.SQL(
-                " join unnest({}::bigint[], {}::integer[]) with ordinality"
-                " as b (id, batch_position, ordinal) using (id) order by b.ordinal"
-            ).format(
-                [job_id for batch in batches for job_id in batch],
-                [position for batch in batches for position in range(len(batch))],
-            )
-        with target.connect() as connection:
-            yield from read_batches(connection, query, schema)
+    with target.connect() as connection:
+        yield from read_batches(connection, query, schema)

@@ -42,9 +42,10 @@ from pgbaton.spark._errors import (
     raise_database_error,
 )
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, check_partitions
+from pgbaton.spark._read.frames import frame_of
 from pgbaton.spark._rows import as_json
 from pgbaton.spark._views import CLAIMED, schema_of
-from pgbaton.spark._work.claim.buckets import id_buckets, key_buckets, read_buckets
+from pgbaton.spark._work.claim.buckets import id_buckets, key_buckets, read_bucket
 from pgbaton.spark._work.claim.isolation import cohorts_of, one_cohort, task_failure
 from pgbaton.spark._workers import require_workers
 
@@ -112,7 +113,6 @@ def claim(
     queues: str | Sequence[str] | None,
     n: int,
     *,
-    worker_id: str | None = None,
     job_types: Sequence[str] | None = None,
     tags: Sequence[str] = (),
     lease: timedelta | None = None,
@@ -126,7 +126,6 @@ def claim(
         dsn (str): connection string or URL of a role that is in pgbaton_worker.
         queues (str | list[str]): the queues to claim from; None is all queues.
         n (int): maximum number of jobs; a key batch counts as one.
-        worker_id (str): name of the worker; default "spark-" and a random text.
         job_types (list[str]): only these job types; default all.
         tags (list[str]): only jobs that carry all of them.
         lease (timedelta): how long the jobs are held, and again with each heartbeat; default the
@@ -151,7 +150,7 @@ def claim(
     check_partitions(partitions)
     require_workers(spark)
     target = Target.resolve(dsn)
-    name = worker_id or f"spark-{uuid.uuid4().hex[:12]}"
+    name = f"spark-{uuid.uuid4().hex[:12]}"
     wanted = [queues] if isinstance(queues, str) else queues
     if None in (*(wanted or ()), *(job_types or ())):  # it would match every job
         raise psycopg.errors.InvalidParameterValue("queues or job_types holds None: pass names")
@@ -225,7 +224,6 @@ class Claim:
         self._failure: str | None = None  # of a task in the last action
         self._settled: dict[int, str] = {}  # the outcome of each
         self._previous = {b: a for batch in key_batches or () for a, b in pairwise(batch)}
-        self._cancelled: set[int] = set()
         self._lease = lease
         self._changing = threading.Lock()
         self._stop = threading.Event()
@@ -237,9 +235,8 @@ class Claim:
             leading = ([job for job in batch if job in shown] for batch in key_batches)
             buckets = key_buckets(shown, list(filter(None, leading)), partitions)
             schema.add("batch_position", IntegerType())
-        self.jobs = spark.range(0, len(buckets), 1, max(1, len(buckets))).mapInArrow(
-            partial(read_buckets, target, buckets, schema), schema
-        )
+        read = partial(read_bucket, target, schema)
+        self.jobs = frame_of(spark, read, buckets, schema, len(buckets))
         if period is not None:
             seconds = renewal_delay(period.total_seconds())
             name = f"pgbaton claim {worker_id}"
@@ -267,11 +264,6 @@ class Claim:
     def open_ids(self) -> frozenset[int]:
         """The jobs that are neither settled nor lost, as far as is known here."""
         return frozenset(self._open - self._withheld)
-
-    @property
-    def cancelled_ids(self) -> frozenset[int]:
-        """The jobs whose cancellation was requested, as of the last heartbeat."""
-        return frozenset(self._cancelled)
 
     def settle(self, df: DataFrame, *, retryable: bool = True) -> Settled:
         """Completes some jobs and fails others, in one action and one transaction.
@@ -488,9 +480,7 @@ class Claim:
                         given = {"ids": ids, "token": token, "lease": self._lease}
                         verdicts.update(connection.execute(EXTEND, given))
             for job_id, verdict in verdicts.items():
-                if verdict == "cancel_requested":
-                    self._cancelled.add(job_id)
-                elif verdict not in STILL_HELD:
+                if verdict not in STILL_HELD:
                     self._open.discard(job_id)
 
 
