@@ -87,9 +87,6 @@ class JobRows:
     def column(self, name: str) -> Column:
         return F.col(PREFIX + name)
 
-    def columns(self) -> list[Column]:
-        return [self.column(name).alias(name) for name in self.names]
-
 
 def job_rows(
     df: DataFrame, wanted: Wanted, extra: Sequence[Column] = (), *, defers_check: bool = False
