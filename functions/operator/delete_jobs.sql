@@ -4,7 +4,7 @@
 -- it reads all live jobs and the retained history.
 --
 -- The dedup_id of a job that was completed, skipped or replaced is kept for the queue's retention period, so a new job
--- with it is still a duplicate.
+-- with it is still a duplicate. A job of map_rows takes its answer and the earlier ones of its row with it.
 -- tags: selects the jobs that have all of them.
 -- job_ids: selects these jobs as well.
 -- Raises PB003, 2202E, 22004, or 22023 for a tag that is empty or above 255 bytes.
@@ -58,6 +58,7 @@ begin
         where exists (select from pgbaton.job as j where j.id = a.id offset 0)
     );
     perform pgbaton._pass_batons_of(v_failed);
+    perform pgbaton._erase_answers(v_existing_ids);
     perform pgbaton._erase_jobs(v_existing_ids);
     perform pgbaton._refuse_awaited(v_existing_ids);
     if cardinality(v_existing_ids) > 0 then

@@ -40,7 +40,8 @@ begin
             from (values
                 -- A multiple of 64: search by time relies on aligned blocks of ids.
                 ('pgbaton.job_id_seq', (greatest(
-                    (select max(j.id) from pgbaton.job as j), (select max(d.job_id) from pgbaton.dedup as d)
+                    (select max(j.id) from pgbaton.job as j), (select max(d.job_id) from pgbaton.dedup as d),
+                    (select max(a.job_id) from pgbaton.answer as a)
                 ) + 63) / 64 * 64, 1000000),
                 ('pgbaton.position_seq', (
                     select (max(greatest(s.position, s.key_position + s.hi - s.lo)) / 64 + 1) * 64

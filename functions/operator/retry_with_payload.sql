@@ -51,6 +51,9 @@ begin
     if not found then
         update pgbaton.job as j set payload = retry_with_payload.payload where j.id = v_span.lo;
     end if;
+    if pgbaton._keeps_answers(v_span.queue_id) then
+        perform pgbaton._correct_answer(job_id, payload);
+    end if;
     if keep_progress is not true then
         update pgbaton.job_report as r set progress = null, current_stage = null, events_count = null
         where r.job_id = v_span.lo;

@@ -22,7 +22,8 @@ $$;
 create temporary table verdict as
 select
     f.name, pg_temp.call(f.oid) as call, pg_temp.sqlstate_as(:'role', pg_temp.call(f.oid)) as state,
-    exists (select from who_may as w where w.name = f.name and w.who = any (string_to_array(:'may', ','))) as may
+    exists (select from who_may as w where w.name = f.name and w.who = any (string_to_array(:'may', ',')))
+    and coalesce(:'public_api'::jsonb -> f.name ->> 'needs' = any (string_to_array(:'may', ',')), true) as may
 from public_function as f;
 
 select plan(5 + (select count(*)::integer from verdict));

@@ -24,6 +24,7 @@ begin
             select 1 where exists (select from pgbaton.job_wait) or exists (select from pgbaton.queue_limit)
                 or exists (select from pgbaton.tenant_limit)
         )),
+        ('pgbaton.map_queue_seq', (select bit_or(pgbaton._map_queue_bit(m.queue_id)) from pgbaton.map_queue as m)),
         ('pgbaton.hold_seq', (
             select 1 where exists (select from pgbaton.timed_pause) or exists (select from pgbaton.tenant_limit)
                 or exists (select from pgbaton.deferred_turn)

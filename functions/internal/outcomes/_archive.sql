@@ -1,5 +1,5 @@
--- Writes detached spans to history in a final state, passes the batons that they held, frees their capacity and
--- notifies their dependents. wakes: see _release_capacity.
+-- Writes detached spans to history in a final state, records their answers, passes the batons that they held, frees
+-- their capacity and notifies their dependents. wakes: see _release_capacity.
 create or replace function pgbaton._archive(
     spans pgbaton.span[], state pgbaton.job_state, resolution text default null, wakes boolean default true
 )
@@ -29,6 +29,9 @@ begin
             s.lo, s.hi, s.claimed_at, s.started_at, pgbaton._now(), nullif(s.run_at, 'infinity'), s.day, s.queue_id,
             s.lane_id, _archive.state, s.attempt, s.extra_attempts, s.worker_id, _archive.resolution
         from unnest(spans) as s;
+    end if;
+    if pgbaton._any_keeps_answers(spans) then
+        perform pgbaton._record_answers(array(select generate_series(s.lo, s.hi) from unnest(spans) as s));
     end if;
     if not v_hold_keys and cardinality(spans) > 1 then
         v_hold_keys := exists (select from unnest(spans) as s where s.held_key is not null);

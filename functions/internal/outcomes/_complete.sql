@@ -9,6 +9,7 @@ as $$
 declare
     v_is_partial boolean;
     v_spans pgbaton.span[];
+    v_late pgbaton.span[];
 begin
     if results is not null then
         perform pgbaton._check_results(results);
@@ -23,12 +24,18 @@ begin
             is_one_by_one => cardinality(job_ids) = 1
         );
     end if;
-    perform pgbaton._archive(v_spans, 'completed', wakes => wakes);
-    if v_is_partial and pgbaton._count_jobs(v_spans) < cardinality(job_ids) then
-        v_spans := v_spans || pgbaton._complete_late(job_ids, lease_token);
-    end if;
+    -- Before the history, with which answers are recorded.
     if results is not null then
         perform pgbaton._store_results(v_spans, job_ids, results);
+    end if;
+    perform pgbaton._archive(v_spans, 'completed', wakes => wakes);
+    if v_is_partial and pgbaton._count_jobs(v_spans) < cardinality(job_ids) then
+        v_late := pgbaton._complete_late(job_ids, lease_token);
+        if v_late <> '{}' then
+            perform pgbaton._store_results(v_late, job_ids, results);
+            perform pgbaton._record_answers(array(select s.lo from unnest(v_late) as s));
+        end if;
+        v_spans := v_spans || v_late;
     end if;
     return v_spans;
 end;

@@ -74,5 +74,8 @@ begin
         perform pgbaton._check_results(v_results);
         perform pgbaton._store_results(spans, reported, v_results);
     end if;
+    if pgbaton._any_keeps_answers(spans) then
+        perform pgbaton._record_answers(job_ids);
+    end if;
 end;
 $$;

@@ -133,7 +133,6 @@ LISTS = {
     "completed": {
         "delete_jobs finished": "delete_jobs(job_ids => <ids>)",
         "list_jobs": "list_jobs(<ids>)",
-        "spark_forget": "spark_forget(<queue>, (<ids>)::text[], <ids>)",
         "preview_payloads": "preview_payloads(<ids>)",
         "job_deadlines": "job_deadlines(<ids>)",
         "job_outcomes": "job_outcomes(<ids>)",

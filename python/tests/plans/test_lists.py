@@ -38,7 +38,6 @@ ENDED = {
     "list_jobs": "select pgbaton.list_jobs(%(ids)s)",
     "preview_payloads": "select pgbaton.preview_payloads(%(ids)s)",
     "job_outcomes": "select pgbaton.job_outcomes(%(ids)s)",
-    "spark_forget": "select pgbaton.spark_forget(%(queue)s, %(ids)s::bigint[]::text[], %(ids)s)",
     "wait_for_outcomes": "select pgbaton.wait_for_outcomes(%(ids)s, '0')",
     "wait_for_results": "select pgbaton.wait_for_results(%(ids)s, repeat('t', 16), '0')",
 }

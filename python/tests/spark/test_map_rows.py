@@ -29,6 +29,12 @@ def client(dsn):
         yield client
 
 
+def job_of(conn, n):
+    """The latest job of the row with this value."""
+    query = "select max(id) from pgbaton.jobs where payload -> 'n' = to_jsonb(%s)"
+    return conn.execute(query, [n]).fetchone()[0]
+
+
 class Api:
     """Answers with the column `n`, and logs it."""
 
@@ -46,7 +52,7 @@ class Api:
                 raise Fail("refused")
             return job.payload["n"]
 
-        usual = {"id": "id", "result_schema": "bigint", "tasks": 1, "partitions": 1}
+        usual = {"id": "id", "result_schema": "bigint", "tasks": 1, "partitions": 1, "version": 1}
         return map_rows(df, self.dsn, "api", echo, **usual | options)
 
     def calls(self):
@@ -70,7 +76,7 @@ def random_rows(spark):
     return spark.range(0, 8, 1, 2).select(draw("id").alias("n"))
 
 
-def test_an_overlapping_window_runs_only_its_new_rows(spark, api, client):
+def test_an_overlapping_window_runs_only_its_new_rows(spark, api):
     api.map(numbers(spark, 0, 10))
     assert sorted(api.calls()) == list(range(10))
     window = numbers(spark, 5, 15)
@@ -81,15 +87,12 @@ def test_an_overlapping_window_runs_only_its_new_rows(spark, api, client):
     assert sorted(api.calls()) == list(range(10, 15))
     assert "Broadcast" not in answered._jdf.queryExecution().executedPlan().toString()
 
-    client.delete_jobs(job_ids=[client.job_id_of("api", "5")])
-    assert answered.first() == (5, 5, "gone", None, None)
 
-
-def test_a_cancelled_row_does_not_come_back(spark, api, client):
+def test_a_cancelled_row_does_not_come_back(spark, api, client, conn):
     df = numbers(spark, 0, 3)
     call = partial(api.map, df, key=F.lit("k"), order_by="n")
     call(refuses=[1])
-    client.cancel_jobs(job_ids=[client.job_id_of("api", "2")])
+    client.cancel_jobs(job_ids=[job_of(conn, 2)])
     api.calls()
     states = [row["state"] for row in call(retry_failed=True).collect()]
     assert (states, api.calls()) == (["completed", "completed", "unscheduled"], [1])
@@ -115,7 +118,7 @@ def test_a_failed_row_holds_its_key_until_it_is_retried(spark, api):
     assert api.calls() == [1, 0]
 
 
-def test_a_known_id_with_other_values_is_refused_or_kept(spark, api, client):
+def test_a_known_id_with_other_values_is_refused_or_kept(spark, api, client, conn):
     call = partial(api.map, key="k", tenant="t", payload=["n"])
     df = numbers(spark, 0, 2).selectExpr("*", "7 as k", "8 as t")
     call(df.where("id = 0"))
@@ -123,11 +126,11 @@ def test_a_known_id_with_other_values_is_refused_or_kept(spark, api, client):
         named = {"n": "column 'n'", "k": "the key", "t": "the tenant"}[changed]
         with pytest.raises(ValueError, match=f"knows the id '0' with other values.* in {named};"):
             call(df.withColumn(changed, F.lit(9)))
-    assert client.job_id_of("api", "1") is None
+    assert job_of(conn, 9) is job_of(conn, 1) is None
     kept = call(df.withColumn("n", F.lit(9)), on_changed_row="keep")
     assert [row.result for row in kept.collect()] == api.calls() == [0, 9]
     assert client.get_tenant_mode("api").has_tenants
-    assert list(client.get_job(client.job_id_of("api", "1")).tags) == ["tenant:8"]
+    assert "tenant:8" in client.get_job(job_of(conn, 9)).tags
 
 
 def test_random_rows_get_their_own_answers(spark, api):
@@ -138,7 +141,7 @@ def test_random_rows_get_their_own_answers(spark, api):
 
 
 def test_lost_rows_are_computed_again_and_must_be_the_same(spark, api, monkeypatch, caplog):
-    kept, process = spark.sparkContext._jsc.getPersistentRDDs, module.process
+    kept, process = spark.sparkContext._jsc.getPersistentRDDs, module.RowWork.run
     of_others = set(kept())
 
     def process_and_lose(*arguments, **options):
@@ -147,7 +150,7 @@ def test_lost_rows_are_computed_again_and_must_be_the_same(spark, api, monkeypat
             if number not in of_others:
                 rdd.unpersist(True)
 
-    monkeypatch.setattr(module, "process", process_and_lose)
+    monkeypatch.setattr(module.RowWork, "run", process_and_lose)
     rows = api.map(numbers(spark, 0, 4)).collect()
     assert [row.result for row in rows] == sorted(api.calls()) == [0, 1, 2, 3]
     assert "computing the DataFrame again" in caplog.text
@@ -194,7 +197,7 @@ def a_task(n: int) -> None: ...
 def test_bad_input_creates_nothing(spark, dsn, client):
     df = numbers(spark, 0, 2)
     for given, error, message in [
-        ({"id": ["id", F.expr("nullif(n, 1)")]}, ValueError, "id is null in 1 of the rows"),
+        ({"id": ["id", F.expr("nullif(n, 1)")]}, ValueError, "id is null"),
         ({"id": F.lit("x")}, ValueError, "the same id, such as 'x'"),
         ({"id": []}, ValueError, "name each column"),
         ({"id": "*"}, ValueError, "name each column"),
@@ -216,8 +219,12 @@ def test_bad_input_creates_nothing(spark, dsn, client):
         ({"max_calls": True}, TypeError, "max_calls"),
         ({"max_calls": 1}, ValueError, "2 rows would run"),
         ({"stall_timeout": 60}, TypeError, "stall_timeout"),
-        ({"stall_timeout": timedelta(0)}, ValueError, "a positive time"),
         ({"strict_results": "yes"}, TypeError, "strict_results"),
+        ({"version": 1.5}, TypeError, "version is 1.5"),
+        ({"as_of": "today"}, TypeError, "as_of is 'today'"),
+        ({"on_removed": "yes"}, TypeError, "on_removed: .* is not a function"),
+        ({"on_removed": print, "on_changed_row": "rerun"}, ValueError, '"sync" with on_removed'),
+        ({"max_removed": 5}, ValueError, "and on_removed"),
         ({"tags": ["a"]}, TypeError, "no option 'tags'"),
         ({"retry_faild": True}, TypeError, "pass retry_failed"),
     ]:
@@ -249,7 +256,8 @@ def test_only_the_settings_that_are_passed_change(spark, api, client):
 
 
 def test_a_queue_that_it_creates_counts_as_bulk_work(dsn, client):
-    QueueSetup(Target.resolve(dsn), "api", False, False, {}, {}).apply(exists=False)
+    with QueueSetup(Target.resolve(dsn), "api", False, False, {}, {}).applied(exists=False):
+        pass
     assert [own.longest_wait for own in client.list_queues()] == [timedelta(days=1)]
 
 
@@ -264,7 +272,6 @@ def test_a_role_that_is_no_operator(spark, api, client, conn):
         client.create_queue("api")
         with pytest.raises(NotPermitted, match="pgbaton_monitor"):
             api.map(df)
-        assert api.map(df, on_changed_row="keep").first().result == 0
         conn.execute(f"grant pgbaton_monitor to {role}")
         with pytest.raises(NotPermitted, match=r"may not change.* do not pass max_attempts, rate$"):
             api.map(df, rate=5, max_attempts=2)
@@ -273,23 +280,17 @@ def test_a_role_that_is_no_operator(spark, api, client, conn):
         conn.execute(f"drop role {role}")
 
 
-@pytest.mark.proof
-def test_only_a_monitor_gets_the_answer_of_a_job_with_a_token(spark, api, client, conn):
-    role, df = f"reader_{conn.info.dbname}", numbers(spark, 0, 2)
-    client.create_queue("api")
-    client.enqueue_job("api", {"n": 0}, dedup_id="0", headers=client.result_header("t" * 16))
-    [job] = client.claim_job_batch("w", ["api"])
-    client.complete_job(job.id, 1200, job.lease_token)
-    conn.execute(f"create role {role} login password 'p' in role pgbaton_producer, pgbaton_worker")
-    api.dsn = make_conninfo(api.dsn, user=role, password="p")  # noqa: S106
-    try:
-        rows = api.map(df, on_changed_row="keep").collect()
-        assert [row[2:4] for row in rows] == [("gone", None), ("completed", 1)]
-        conn.execute(f"grant pgbaton_monitor to {role}")
-        assert api.map(df, on_changed_row="keep").first().result == 1200
-        assert api.calls() == [1]
-    finally:
-        conn.execute(f"drop role {role}")
+def test_a_call_runs_only_its_rows_and_those_ahead_of_them(spark, api, client):
+    call = partial(api.map, key=F.expr("id % 3"), order_by="n")
+    client.create_fifo_queue("api")
+    client.pause_queue("api")
+    call(numbers(spark, 0, 9))
+    client.resume_queue("api")
+    some = numbers(spark, 0, 11).where("id in (3, 10)")
+    assert [row.result for row in call(some, max_calls=6).collect()] == [3, 10]
+    assert sorted(api.calls()) == [0, 1, 3, 4, 7, 10]
+    assert {row.state for row in call(numbers(spark, 0, 9)).collect()} == {"completed"}
+    assert sorted(api.calls()) == [2, 5, 6, 8]
 
 
 @pytest.mark.proof

@@ -1,15 +1,16 @@
 """Each row of `map_rows` has a real answer, or says why not."""
 
 import json
+import re
 from datetime import timedelta
 from functools import partial
 
 import pytest
 from pyspark.sql import functions as F
 from pyspark.sql.types import ArrayType, ByteType, FloatType
-from test_map_rows import api, client, numbers  # noqa: F401
+from test_map_rows import api, client, job_of, numbers  # noqa: F401
 
-from pgbaton import Client
+from pgbaton import Fail
 from pgbaton.spark import map_rows
 from pgbaton.spark._map.strict_results import MISSING, fault_of
 from pgbaton.spark._typed import data_type, value_or_misfit
@@ -18,7 +19,7 @@ from pgbaton.testing import advance_clock
 DAY = timedelta(days=1)
 RECORDS = " union all ".join(
     f"select count(*) from pgbaton.{table}"  # noqa: S608
-    for table in ("enqueue_duplicate", "enqueue_run", "enqueue_ledger", "enqueue_range", "dedup")
+    for table in ("enqueue_duplicate", "enqueue_run", "enqueue_ledger", "enqueue_range", "answer")
 )
 
 
@@ -28,55 +29,62 @@ def results(rows):
 
 def test_a_repeat_stores_nothing_and_lost_answers_run_again(spark, api, client, conn):  # noqa: F811
     df = numbers(spark, 0, 4)
-    first, stored = api.map(df), conn.execute(RECORDS).fetchall()
-    assert results(api.map(df, max_calls=0)) == sorted(api.calls()) == [0, 1, 2, 3]
-    assert conn.execute(RECORDS).fetchall() == stored
-
-    client.delete_jobs(job_ids=[client.job_id_of("api", "1")])
+    api.map(df)
+    client.delete_jobs(job_ids=[job_of(conn, 1)])
     assert results(api.map(df.withColumn("n", F.expr("if(n = 1, 7, n)")))) == [0, 7, 2, 3]
-    assert api.calls() == [7]
-    assert results(first) == [0, None, 2, 3], "not the answer to other values"
-    client.drop_queue("api")
-    assert {row.state for row in first.select("state").collect()} == {"gone"}
+    assert sorted(api.calls()) == [0, 1, 2, 3, 7]
 
-
-def test_answers_are_renewed_at_the_end_of_the_retention(spark, api, client):  # noqa: F811
-    df = numbers(spark, 0, 3)
-    api.map(df, refuses=[2])
-    advance_clock(client, 15 * DAY)
-    api.calls()
-    assert results(api.map(df, retention=20 * DAY)) == [0, 1, None]
-    assert api.calls() == []
-    advance_clock(client, 6 * DAY)
-    rows = api.map(df, retry_failed=True)
+    advance_clock(client, 400 * DAY)
     client.run_maintenance()
-    assert results(rows) == sorted(api.calls()) == [0, 1, 2]
+    stored = conn.execute(RECORDS).fetchall()
+    assert job_of(conn, 0) is None
+    assert results(api.map(df.where("id <> 1"), max_calls=0)) == [0, 2, 3]
+    with pytest.raises(ValueError, match=r"knows the id '1' with other values\. Pass"):
+        api.map(df)
+    assert conn.execute(RECORDS).fetchall() == stored
+    assert results(api.map(df, retention=399 * DAY)) == sorted(api.calls()) == [0, 1, 2, 3]
+    assert [queue.retention for queue in client.list_queues()] == [14 * DAY]
 
 
-def test_an_answer_that_is_deleted_during_the_call_runs_again(spark, dsn, capfd):
-    def erase_the_first(job):
-        with Client(dsn) as own:
-            if job.payload["id"] == 1:
-                own.delete_jobs(job_ids=[own.job_id_of("api", "0")])
-        return job.id
+def test_answers_belong_to_their_handler(spark, dsn, capfd):
+    def rate(factor, refuses=None):
+        def handler(job):
+            if job.payload["id"] == refuses:
+                raise Fail("refused")
+            return factor * (job.payload["id"] + 1)
 
-    rows = map_rows(spark.range(2), dsn, "api", erase_the_first, id="id", key=F.lit("k"), tasks=1)
-    again, other = map(int, results(rows))
-    assert again > other
-    assert "running 1 row again" in capfd.readouterr().err
+        return handler
+
+    def call(handler, **options):
+        usual = {"id": "id", "result_schema": "int", "tasks": 1}
+        return results(map_rows(spark.range(2), dsn, "api", handler, **usual | options))
+
+    assert call(rate(1, refuses=1)) == [1, None]
+    with pytest.raises(ValueError, match="did not give the answers"):
+        call(lambda job: 0, retry_failed=True)
+    with pytest.raises(ValueError, match="has changed") as refusal:
+        call(rate(10))
+    assert call(rate(10), retry_failed=True) == call(rate(10)) == [1, 20]
+    assert "counts as a correction" in capfd.readouterr().err
+    with pytest.raises(ValueError, match="has changed"):
+        call(rate(100), retry_failed=True)
+    assert call(rate(100), version=2) == call(rate(100)) == [100, 200]
+    [old] = re.findall(r'version="(.*?)"', str(refusal.value))
+    assert call(rate(1000), version=old) == [1, 20]
 
 
-def test_missing_and_odd_answers_are_errors_of_their_rows(spark, dsn, caplog):
+def test_missing_and_odd_answers_are_errors_of_their_rows(spark, dsn):
     def stars(jobs, odd=(1, 2)):
         answers = {job.id: {"stars": 4} for job in jobs if job.payload["id"] not in odd}
         return answers | {job.id: {"stars": "N/A"} for job in jobs if job.payload["id"] in odd[1:]}
 
-    options = {"id": "id", "result_schema": "stars int", "max_size": 9, "max_attempts": 1}
-    call = partial(map_rows, dsn=dsn, queue="api", tasks=1, **options)
-    call(spark.range(3), handler=stars)
-    assert "1 row completed without a result" in caplog.text
+    def unchecked(job):
+        return [{"stars": 4}, None, {"stars": "N/A"}][job.payload["id"]]
 
-    rows = call(spark.range(5), handler=partial(stars, odd=(3, 4)), strict_results=True).collect()
+    call = partial(map_rows, dsn=dsn, queue="api", tasks=1, id="id", max_attempts=1, version=1)
+    call(spark.range(3), handler=unchecked)
+    call = partial(call, result_schema="stars int", max_size=9)
+    rows = call(spark.range(5), handler=partial(stars, odd=(3, 4))).collect()
     misfit = (
         "the result does not fit result_schema: result.stars cannot be read as int."
         ' It was {"stars":"N/A"}'
@@ -84,9 +92,10 @@ def test_missing_and_odd_answers_are_errors_of_their_rows(spark, dsn, caplog):
     found = [(r.state, r.result, r.error and r.error.replace('": ', '":')) for r in rows]
     bad = [("failed", None, MISSING), ("failed", None, misfit)]
     assert found == [("completed", (4,), None), *bad, *bad]
+    lenient = call(spark.range(3), handler=stars, strict_results=False)
+    assert [row.state for row in lenient.collect()] == ["completed", "completed", "failed"]
 
-    corrected = partial(stars, odd=())
-    rows = call(spark.range(5), handler=corrected, strict_results=True, retry_failed=True)
+    rows = call(spark.range(5), handler=partial(stars, odd=()), retry_failed=True)
     assert results(rows) == [(4,)] * 5
 
 
@@ -123,20 +132,15 @@ def test_an_edited_row_runs_once_for_each_value(spark, api, client):  # noqa: F8
         return results(api.map(df.withColumns(more), on_changed_row="rerun")), sorted(api.calls())
 
     assert run(5) == ([5, 1], [1, 5])
-    advance_clock(client, 10 * DAY)
+    advance_clock(client, 100 * DAY)
     assert run(6) == ([6, 1], [6])
     assert run(5, added=F.lit(None).cast("int")) == ([5, 1], [])
-    advance_clock(client, 10 * DAY)
-    assert run(6, added=F.lit(None).cast("int")) == ([6, 1], [1])
 
 
-def test_an_edited_row_does_not_wait_behind_its_own_failed_job(spark, api, client):  # noqa: F811
+def test_an_edited_row_does_not_wait_behind_its_own_failed_job(spark, api):  # noqa: F811
     call = partial(api.map, key=F.lit("k"), on_changed_row="rerun")
     call(numbers(spark, 0, 2), refuses=[0])
     edited = numbers(spark, 0, 2).withColumn("n", F.expr("if(id = 0, 9, n)"))
-    with pytest.raises(ValueError, match=r"column 'n'.*holds up its key"):
-        call(edited)
-    client.skip_job("api", client.job_id_of("api", "0"))
     assert results(call(edited)) == [9, 1]
     assert api.calls() == [0, 1, 9]
 
@@ -156,7 +160,15 @@ def test_a_wrong_schema_costs_no_answer(spark, api, caplog):  # noqa: F811
 def test_retry_failed_runs_the_present_values_of_edited_rows(spark, dsn, api, capfd):  # noqa: F811
     df, edited = numbers(spark, 0, 2), numbers(spark, 0, 2).withColumn("n", F.expr("n + 10"))
     api.map(df, refuses=[0])
-    map_rows(edited.where("id = 1"), dsn, "api", lambda job: None, id="id", on_changed_row="rerun")
+    map_rows(
+        edited.where("id = 1"),
+        dsn,
+        "api",
+        lambda job: None,
+        id="id",
+        on_changed_row="rerun",
+        version=1,
+    )
     assert "an edited row differs in column 'n'" in capfd.readouterr().err
     api.calls()
     retry = partial(api.map, on_changed_row="rerun", strict_results=True, retry_failed=True)

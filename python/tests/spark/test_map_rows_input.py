@@ -1,6 +1,4 @@
-"""`map_rows` names the rows that cannot be stored, and those whose order is unknown."""
-
-import re
+"""`map_rows` names the rows that cannot be stored."""
 
 import psycopg
 import pytest
@@ -55,7 +53,8 @@ def test_the_error_names_the_row_and_its_column(spark, dsn, conn, fault):
 
 
 def test_bad_rows_come_back_with_their_reasons(spark, dsn, caplog, method):
-    rows = answered(documents(spark, FAULTS + NEAR_MISSES), dsn, on_bad_rows="aside")
+    df = documents(spark, FAULTS + NEAR_MISSES)
+    rows = answered(df, dsn, on_bad_rows="aside", on_exhausted="continue")
     for row, (_, _, reason, _) in zip(rows, FAULTS, strict=False):
         assert (row.state, row.result) == ("failed", None)
         assert reason in row.error
@@ -68,30 +67,15 @@ def test_a_known_row_that_becomes_bad(spark, dsn, capfd):
     answered(good, dsn, key=None)
     with pytest.raises(psycopg.DataError, match=r"column 'body'.*'doc-0'"):
         answered(bad, dsn, key=None, on_changed_row="sync")
-    assert {row.state for row in answered(bad, dsn, key=None, on_changed_row="keep")} == {
-        "completed"
-    }
     rows = answered(bad.union(bad), dsn, key=None, on_changed_row="sync", on_bad_rows="aside")
     assert [row.state for row in rows] == ["failed", "completed"] * 2
     assert "2 rows: 1 completed, 1 set aside" in capfd.readouterr().err
 
 
-@pytest.mark.proof
-def test_a_new_row_is_named_without_a_comparison_too(spark, dsn, method):
-    with pytest.raises(psycopg.DataError, match=r"column 'body'.*'doc-0'"):
-        answered(documents(spark, FAULTS[:1]), dsn, on_changed_row="keep")
-
-
-@pytest.mark.parametrize(
-    ("values", "warning"),
-    [
-        ("(1, 'ann', null), (2, 'ann', 5), (3, 'bob', null)", "in 1 row of keys .* such as 'ann'"),
-        ("(1, 'ann', 4), (2, 'ann', 5), (3, 'bob', null), (3, 'bob', null)", None),
-    ],
-)
-def test_a_null_order_matters_only_beside_other_rows(spark, dsn, caplog, values, warning):
-    df = spark.sql(f"from values {values} as t(id, k, at) select *")
-    map_rows(df, dsn, "api", print, id="id", key="k", order_by=["k", F.desc("at")], tasks=1)
-    warnings = [line for line in caplog.messages if "order_by is null" in line]
-    assert len(warnings) == bool(warning)
-    assert all(re.search(warning, line) for line in warnings)
+def test_a_bad_row_holds_the_later_rows_of_its_key(spark, dsn):
+    changes = [("body", "'a'"), FAULTS[0], ("k", "'other'"), ("body", "'b'"), FAULTS[-1]]
+    df = documents(spark, changes).withColumn("k", F.expr("if(n > 3, 'last', k)"))
+    rows = answered(df, dsn, on_bad_rows="aside", order_by="n")
+    states = ["completed", "failed", "completed", "waiting", "failed", "waiting"]
+    assert [row.state for row in rows] == states
+    assert "earlier row of its key" in rows[3].error

@@ -2,19 +2,17 @@
 
 import os
 from contextlib import suppress
-from datetime import timedelta
-from itertools import product
+from datetime import UTC, date, datetime, timedelta
+from decimal import Decimal
 
-import psycopg
 import pytest
-from psycopg.conninfo import make_conninfo
 from sampling import seeded
 from test_map_rows import client  # noqa: F401
 
-from pgbaton import Client, Fail, Retry, Snooze, install
+from pgbaton import Fail, Retry, Snooze
 from pgbaton.spark import map_rows
 from pgbaton.spark._map import map_rows as module
-from pgbaton.spark._map.ids import edited_id
+from pgbaton.spark._map.survey import Survey
 from pgbaton.testing import advance_clock
 
 DAY, QUICK = timedelta(days=1), timedelta(milliseconds=10)
@@ -27,12 +25,12 @@ class Crm:
         self.spark, self.dsn, self.log, self.seen = spark, dsn, log, 0
         log.touch()
 
-    def sync(self, table, trouble=None, **options):
-        """Returns the state of each row. `trouble` says what goes wrong for a plan."""
+    def sync(self, table, trouble=None, mirrors=False, **options):
+        """Returns the state of each row. `trouble` says what goes wrong for a plan, or "gone"."""
         log, trouble = self.log, trouble or {}
 
         def update(job):
-            row, plan = job.payload["id"], job.payload["plan"]
+            row, plan = job.payload["id"], job.payload.get("plan", "gone")
             fate = trouble.get(plan)
             if fate == "refused":
                 raise Fail("refused")
@@ -49,14 +47,18 @@ class Crm:
 
         values = ", ".join(f"({row}, '{plan}')" for row, plan in table.items())
         df = self.spark.sql(f"from values {values} as t(id, plan) select *, id % 3 as customer")
+        options = ({"on_removed": update} if mirrors else {}) | options
         usual = {"id": "id", "key": "customer", "on_changed_row": "sync", "tasks": 1}
-        usual |= {"partitions": 1, "result_schema": "string"}
+        usual |= {"partitions": 1, "result_schema": "string", "version": 1}
         rows = map_rows(df, self.dsn, "crm", update, **usual | options).collect()
         assert all(row.result == row.plan for row in rows if row.state == "completed")
         return {row.id: row.state for row in rows}
 
     def updates(self):
         return [(int(row), plan) for row, plan in map(str.split, self.log.read_text().splitlines())]
+
+    def table(self):
+        return {row: plan for row, plan in dict(self.updates()).items() if plan != "gone"}
 
     def news(self):
         """The plans that have arrived since the last look."""
@@ -106,7 +108,7 @@ def test_without_a_key_a_row_is_sent_again_after_its_earlier_job(crm, client, ca
 @pytest.mark.proof
 def test_the_table_outranks_a_correction(crm, client):  # noqa: F811
     crm.sync({1: "a"}, {"a": "refused"})
-    client.retry_with_payload("crm", client.job_id_of("crm", "1"), {"id": 1, "plan": "b"})
+    client.retry_with_payload("crm", client.list_dead_jobs("crm")[0].id, {"id": 1, "plan": "b"})
     assert (crm.sync({1: "a"}), crm.news()) == ({1: "completed"}, ["b", "a"])
 
 
@@ -116,27 +118,69 @@ def test_the_error_for_a_changed_row_says_which_mode_suits(crm):
         crm.sync({1: "b"}, on_changed_row="fail")
 
 
-@pytest.mark.proof
-@pytest.mark.parametrize("locale", ["en", "da", "cy", "et", "en-u-kn-ka-shifted"])
-def test_the_latest_job_is_found_in_each_collation(dsn, locale):
-    name = f"collated_{os.getpid()}"
-    with psycopg.connect(dsn, autocommit=True) as admin:
-        admin.execute(
-            f"create database {name} template template0 encoding 'UTF8'"
-            f" locale_provider icu icu_locale '{locale}'"
-        )
-        try:
-            install.install(own := make_conninfo(dsn, dbname=name))
-            with psycopg.connect(own, autocommit=True) as connection:
-                client = Client(connection=connection)
-                client.create_queue("q")
-                for row, pair in enumerate(map("".join, product("09adf", repeat=2))):
-                    sent = edited_id(str(row), "")[:-64] + 32 * pair
-                    client.enqueue_job("q", dedup_id=sent)
-                    latest = "select latest_id from pgbaton.spark_latest('q', %s)"
-                    assert connection.execute(latest, [[str(row)]]).fetchall() == [(sent,)]
-        finally:
-            admin.execute(f"drop database {name} with (force)")
+def test_rows_that_leave_are_removed_unless_they_are_too_many(crm):
+    table = dict.fromkeys(range(8), "on")
+    crm.sync(table)
+    crm.sync(table, mirrors=True, as_of=date(2025, 3, 1))
+    assert crm.news() == ["on"] * 8
+    with pytest.raises(ValueError, match=r"lacks 5 of the 8 rows.*max_removed=5"):
+        crm.sync({1: "off", 2: "on", 3: "on"}, mirrors=True, as_of=date(2025, 3, 9))
+    crm.sync({1: "off", 2: "on", 3: "on"}, mirrors=True, as_of=date(2025, 3, 2), max_removed=5)
+    assert crm.table() == {1: "off", 2: "on", 3: "on"}
+    assert sorted(crm.news()) == ["gone"] * 5 + ["off"]
+
+    states = crm.sync(
+        {0: "on", 1: "on", 2: "on"}, mirrors=True, as_of=datetime(2025, 3, 1, 23, tzinfo=UTC)
+    )
+    assert (states, crm.news()) == ({0: "outdated", 1: "outdated", 2: "completed"}, [])
+    for as_of in (None, 7):
+        with pytest.raises(ValueError, match="has seen the snapshot as_of=2025-03-02"):
+            crm.sync(table, mirrors=True, as_of=as_of)
+
+
+def test_a_failed_removal_raises_until_it_completes_or_its_row_returns(crm):
+    crm.sync({1: "on", 2: "on", 3: "bad"}, {"bad": "refused"}, mirrors=True)
+    with pytest.raises(RuntimeError, match=r"(?s)2 of the removals.*2 failed: refused"):
+        crm.sync({1: "on"}, {"gone": "refused"}, mirrors=True)
+    with pytest.raises(ValueError, match="pass on_removed"):
+        crm.sync({1: "off"})
+    crm.news()
+    crm.sync({1: "on", 2: "on"}, mirrors=True, retry_failed=True)
+    assert (crm.table(), sorted(crm.news())) == ({1: "on", 2: "on"}, ["gone", "on"])
+
+
+def test_a_removal_has_the_typed_id_and_leaves_nothing_after_an_erasure(spark, dsn, conn, tmp_path):
+    log = tmp_path / "removed"
+    df = spark.sql(
+        "select 1.234567890123456789 as n, date'2025-03-01' as day, 'ann@example.org' as email,"
+        " 'text' as body"
+    )
+
+    def call(rows, **options):
+        def remove(jobs):
+            log.write_text(repr([(job.payload, job.singleton_key, job.tenant) for job in jobs]))
+
+        usual = {"id": ["n", "day", "email"], "key": "body", "tenant": "body", "max_size": 5}
+        usual |= {"on_removed": remove, "on_bad_rows": "aside", "payload": ["body", "note"]}
+        map_rows(rows, dsn, "crm", lambda jobs: None, tasks=1, **usual | options)
+
+    call(df.selectExpr("*", "'a' as note"))
+    call(df.selectExpr("*", "chr(0) as note"), max_removed=5)
+    empty = df.selectExpr("*", "'a' as note").limit(0)
+    with pytest.raises(ValueError, match="lacks 1 of the 1 rows"):
+        call(empty)
+    assert not log.exists()
+    call(empty, max_removed=1)
+    row = {
+        "n": Decimal("1.234567890123456789"),
+        "day": date(2025, 3, 1),
+        "email": "ann@example.org",
+    }
+    assert log.read_text() == repr([(row, "text", "text")])
+    erase = "select pgbaton.erase_row('crm', %s)"
+    assert conn.execute(erase, [list(map(str, row.values()))]).fetchall() == [(True,)]
+    left = "select from pgbaton.job union all select from pgbaton.answer"
+    assert conn.execute(left).fetchall() == []
 
 
 class DriverCrash(Exception):
@@ -146,34 +190,57 @@ class DriverCrash(Exception):
 @pytest.mark.proof
 @pytest.mark.parametrize("on_exhausted", ["block", "continue"])
 def test_a_month_of_edits(crm, client, monkeypatch, on_exhausted):  # noqa: F811
-    """The month outlasts the retention, and each day's input may leave rows out."""
+    """Rows change, leave and return, old days are repeated, and months pass between some days.
+
+    queue/enqueueing/test_answers.py plays many such months without Spark.
+    """
     chance = seeded(f"a month of edits, {on_exhausted}")
     client.create_fifo_queue("crm", on_exhausted, max_attempts=3, retry_delay=QUICK)
-    plans = ["active", "paused", "ended"]
-    table, checked = dict.fromkeys(range(9), "active"), 0
+    plans = ["active", "paused", "ended", "gone"]
+    rows, days, checked, is_in_step = dict.fromkeys(range(9), "active"), [], 0, False
 
     def crash(*_, **__):
         raise DriverCrash
 
-    for _ in range(30):
-        table |= {row: chance.choice(plans) for row in chance.sample(sorted(table), 4)}
-        fates = ["refused", "snoozed", "lost reply", "crash", None]
+    for day in range(30):
+        rows |= {row: chance.choice(plans) for row in chance.sample(range(1, 9), 3)}
+        days.append(table := {row: plan for row, plan in rows.items() if plan != "gone"})
+        fates = ["refused", "snoozed", "lost reply", "crash", None, None, None]
         trouble = {chance.choice(plans): chance.choice(fates)}
-        window = dict(chance.sample(sorted(table.items()), chance.choice([5, 9])))
+        before, sent = crm.table(), len(crm.updates())
         with monkeypatch.context() as patch, suppress(DriverCrash):
-            if step := chance.choice(["enqueue", "process", *[None] * 6]):
-                patch.setattr(module, step, crash)
-            states = crm.sync(window, trouble, retry_failed=chance.random() < 0.5)
-            completed = [row for row, state in states.items() if state == "completed"]
-            in_crm = dict(crm.updates())
-            assert [in_crm[row] for row in completed] == [table[row] for row in completed]
-            checked += len(completed)
-        advance_clock(client, DAY)
+            steps = [(module, "enqueue"), (Survey, "skip_outdated"), (module.RowWork, "run")]
+            if step := chance.choice([*steps, *[None] * 9]):
+                patch.setattr(*step, crash)
+            was_in_step, is_in_step = is_in_step, False
+            try:
+                states = crm.sync(
+                    table,
+                    trouble,
+                    True,
+                    as_of=day,
+                    retry_failed=chance.random() < 0.7,
+                    max_removed=9,
+                )
+            except RuntimeError as error:
+                assert "of the removals" in str(error)  # noqa: PT017
+            else:
+                completed = [row for row, state in states.items() if state == "completed"]
+                assert [crm.table()[row] for row in completed] == [table[row] for row in completed]
+                assert crm.table().keys() <= table.keys()
+                checked, is_in_step = checked + len(completed), len(completed) == len(table)
+            if was_in_step:
+                assert all(before.get(row, "gone") != plan for row, plan in crm.updates()[sent:])
+        if day and chance.random() < 0.3:
+            crm.news()
+            crm.sync(days[old := chance.randrange(day)], mirrors=True, as_of=old)
+            assert crm.news() == []
+        advance_clock(client, chance.choice([DAY, DAY, DAY, 70 * DAY]))
         client.run_maintenance()
 
     assert checked > 30
-    assert set(crm.sync(table, retry_failed=True).values()) == {"completed"}
-    assert dict(crm.updates()) == table
+    states = crm.sync(table, mirrors=True, as_of=29, retry_failed=True, max_removed=9)
+    assert (set(states.values()), crm.table()) == ({"completed"}, table)
     crm.news()
-    crm.sync(table)
+    crm.sync(table, mirrors=True, as_of=29)
     assert crm.news() == []

@@ -1,11 +1,13 @@
 """docs/spark-ordered.md, followed as a user would."""
 
+import json
 import os
 import re
 import runpy
 import sys
 import threading
-from http.server import HTTPServer
+from datetime import date
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 import pytest
@@ -61,12 +63,31 @@ def test_a_file_goes_to_the_api_in_order(empty_dsn, api, tmp_path, monkeypatch):
     ]  # fmt: skip
 
 
-def test_a_table_is_kept_in_step(spark, dsn, tmp_path):
-    crm = tmp_path / "crm"
-    names = {"map_rows": map_rows, "dsn": dsn}
-    names["update"] = lambda job: crm.write_text(job.payload["plan"])
-    for plan in ("active", "paused", "active"):
-        row = f"select 1 as subscription_id, 'ann' as customer, '{plan}' as plan"
-        names["subscriptions"] = spark.sql(row)
-        exec(blocks("python")[-1], names)  # noqa: S102
-        assert (crm.read_text(), names["behind"].count()) == (plan, 0)
+def test_a_table_is_kept_in_step(spark, dsn):
+    crm = {}
+
+    class Crm(BaseHTTPRequestHandler):
+        def do_PUT(self):
+            crm[self.path] = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            self.send_response(204)
+            self.end_headers()
+
+        def do_DELETE(self):
+            self.send_response(204 if crm.pop(self.path, None) else 404)
+            self.end_headers()
+
+    with HTTPServer(("127.0.0.1", 0), Crm) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        names = {"map_rows": map_rows, "dsn": dsn, "url": f"http://127.0.0.1:{server.server_port}"}
+        try:
+            for day, ids in enumerate(["1, 2", "2"], 1):
+                names["day"] = date(2025, 3, day)
+                names["subscriptions"] = spark.sql(
+                    f"select explode(array({ids})) as subscription_id, 'ann' as customer,"
+                    f" 9.90 as price, date'{names['day']}' as paid"
+                )
+                exec(blocks("python")[-1], names)  # noqa: S102
+        finally:
+            server.shutdown()
+    row = {"subscription_id": 2, "customer": "ann", "price": "9.90", "paid": "2025-03-02"}
+    assert crm == {"/subscriptions/2": row}

@@ -306,7 +306,8 @@ class OperatorCalls(Caller):
         the retained history.
 
         The dedup_id of a job that was completed, skipped or replaced is kept for the queue's
-        retention period, so a new job with it is still a duplicate.
+        retention period, so a new job with it is still a duplicate. A job of map_rows takes its
+        answer and the earlier ones of its row with it.
 
         Raises InvalidState, psycopg.errors.ArraySubscriptError,
         psycopg.errors.NullValueNotAllowed, or psycopg.errors.InvalidParameterValue for a tag
@@ -335,6 +336,27 @@ class OperatorCalls(Caller):
             bool: whether it existed.
         """
         return await self._value(bool, "drop_schedule", {"name": text(name)})
+
+    async def erase_row(self, queue: str, row_id: Iterable[str]) -> bool:
+        """Permanently erases what a queue of map_rows has of one row: its answers, its jobs and its
+        stored id.
+
+        Returns whether the queue knew the row. A later call that is given the row runs it again,
+        and on_removed is not called for it. In a queue that map_rows last used in 0.8.0, it
+        reads all dedup ids.
+
+        Raises UnknownQueue, InvalidState (a job of the row has not finished),
+        psycopg.errors.NullValueNotAllowed or psycopg.errors.ArraySubscriptError.
+
+        Args:
+            queue (str): the queue's name.
+            row_id (Iterable[str]): the text of each id column, in the order of the call's id. A
+                timestamp is its microseconds since 1970, and bytes are upper-case hexadecimal.
+
+        Returns:
+            bool: whether the queue knew the row.
+        """
+        return await self._value(bool, "erase_row", {"queue": text(queue), "row_id": texts(row_id)})
 
     async def failure_causes(
         self, queue: str | None = None, max_jobs: int | None = None

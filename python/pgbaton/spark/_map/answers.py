@@ -1,109 +1,104 @@
-"""Reads the answers, and joins them to the rows."""
+"""Calls the SQL functions on a queue's answers, which make the decisions, for batches of rows."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from datetime import timedelta
+from typing import Any, Literal, NamedTuple
 
-from psycopg import sql
-from pyspark.sql import DataFrame
-from pyspark.sql import functions as F
-from pyspark.sql.types import DataType, StructType
+import psycopg
+from psycopg import errors
+from psycopg.rows import args_row
 
-from pgbaton.errors import UnknownQueue
-from pgbaton.spark._field_names import renamer
-from pgbaton.spark._map.columns import FAULT, ID, POSITION, VALUES
-from pgbaton.spark._map.known_jobs import KnownJobs
-from pgbaton.spark._map.strict_results import MISFIT, fault_of
-from pgbaton.spark._typed import parsed, value_or_misfit
+from pgbaton.errors import InvalidState, NotPermitted, UnknownJob
+from pgbaton.spark._dsn import Target
 
-if TYPE_CHECKING:
-    import pyarrow as pa
+type OnChangedRow = Literal["fail", "keep", "rerun", "sync"]
+type Connection = psycopg.Connection[Any]
+UNSKIPPED = (errors.InsufficientPrivilege, NotPermitted, InvalidState, UnknownJob)
+HASH = """
+    select pgbaton.spark_hash_values(%b::text[]::jsonb[], %b::text[], %b::text[], %s::jsonpath[])
+"""
+LOOK_UP = """
+    select
+        step, dedup_id, job_id, state::text, nullif(result, 'null')::text, error, live_jobs,
+        outdated_jobs, row_id::text, lacks_id
+    from pgbaton.spark_answers(
+        %s, %s, %s, %b::bytea[], %b::bytea[], %s, %s, %b::text[]::jsonb[], %b::bigint[]
+    )
+    order by ordinal
+"""
 
-ADDED = ("state", "result", "error")
-READ = StructType().add("job", "long").add("state", "string")
-READ = READ.add("result", "string").add("error", "string")
-COLUMNS = "job_id, state, result, case when state <> 'completed' then last_error end"
 
+class Step(NamedTuple):
+    """A row of spark_answers."""
 
-def check_names(columns: list[str], prefix: str) -> None:
-    """Raises ValueError if the DataFrame has a column that the call adds, in any case."""
-    added = {(prefix + name).lower() for name in ADDED}
-    for column in columns:
-        if column.lower() in added:
-            raise ValueError(
-                f'the DataFrame already has a column "{column}", which map_rows adds: rename it,'
-                f' or pass output_prefix="api_{prefix}"'
-            )
+    step: str | None
+    dedup_id: str | None
+    job_id: int | None
+    state: str | None
+    result: str | None
+    error: str | None
+    live_jobs: list[int] | None
+    outdated_jobs: list[int] | None
+    row_id: str | None
+    lacks_id: bool
 
 
 @dataclass(frozen=True)
 class Answers:
-    """Each action reads them again."""
+    """Those of a queue, as one call sees them."""
 
-    jobs: KnownJobs
-    kind: DataType | None
-    is_strict: bool
+    target: Target
+    queue: str
+    tag: str
+    on_changed_row: OnChangedRow
+    map_paths: Sequence[str] = ()
+    retention: timedelta | None = None
+    """That which the call is about to set."""
 
-    def joined(self, rows: DataFrame, found: DataFrame, prefix: str) -> DataFrame:
-        """Every row once, in its original order."""
-        schema = f"{ID} string, id bigint, state string, result string, error string"
-        asked = found.where("job is not null").select("id", "dedup", "job", "state")
-        answers = self._typed(asked.mapInArrow(self._read, schema))
-        # Spark takes the answers for a few bytes, and would broadcast them through the driver.
-        joined = rows.join(answers.hint("merge"), ID, "left").sort(POSITION)
-        added = ("coalesce(state, 'gone')", "result", "error")
-        if FAULT in rows.columns:
-            added = (f"nvl2({FAULT}, 'failed', {added[0]})", "result", f"nvl({FAULT}, error)")
-        named = (F.expr(one).alias(prefix + name) for name, one in zip(ADDED, added, strict=True))
-        return joined.select(f"{VALUES}.*", *named)
+    def hashes(
+        self,
+        connection: Connection,
+        payloads: list[str],
+        keys: list[str | None] | None,
+        tags: list[str | None] | None,
+    ) -> list[bytes]:
+        given = [payloads, keys, tags, list(self.map_paths)]
+        [(hashes,)] = connection.execute(HASH, given, binary=True).fetchall()
+        return list(hashes)
 
-    def _typed(self, answers: DataFrame) -> DataFrame:
-        if self.kind is None:
-            return answers
-        if not self.is_strict:
-            return parsed(answers, "result", self.kind)
-        # In case this version of Spark refuses a value that `fault_of` accepts.
-        answers = answers.withColumn("result", value_or_misfit(F.col("result"), self.kind))
-        fits = F.col("result.misfit").isNull()
-        return answers.select(
-            ID,
-            F.when(fits, F.col("state")).otherwise("failed").alias("state"),
-            F.when(fits, F.col("result.value")).alias("result"),
-            F.when(fits, F.col("error")).otherwise(MISFIT).alias("error"),
-        )
+    def look_up(
+        self,
+        connection: Connection,
+        rows: list[bytes],
+        values: list[bytes] | None,
+        reserves: bool = False,
+        row_ids: list[str | None] | None = None,
+        rejected_jobs: list[int | None] | None = None,
+    ) -> list[Step]:
+        """Without values, the rows have left the table."""
+        call = [self.queue, self.tag, self.on_changed_row]
+        given = [*call, rows, values, self.retention, reserves, row_ids, rejected_jobs]
+        with connection.cursor(row_factory=args_row(Step)) as cursor:
+            return cursor.execute(LOOK_UP, given).fetchall()
 
-    def _read(self, batches: Iterator[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
-        import pyarrow as pa
-        import pyarrow.compute as pc
+    def known(self, connection: Connection, after: bytes, before: bytes) -> Iterator[list[bytes]]:
+        """The hashes in this range of the rows whose ids the queue keeps."""
+        while after < before:
+            query = "select pgbaton.spark_known_rows(%s, %s)"
+            [(page,)] = connection.execute(query, [self.queue, after], binary=True).fetchall()
+            yield [each for each in page if each < before]
+            after = page[-1] if page else before
 
-        from pgbaton.spark._arrow import read_batches
-
-        # The rows of a queue that has been dropped are gone.
-        with suppress(UnknownQueue), self.jobs.target.connect() as connection:
-            for asked in batches:
-                source, start = self.jobs.source(asked["dedup"].to_pylist()), 0
-                query = sql.SQL("select {} from {}").format(sql.SQL(COLUMNS), source)
-                with connection.transaction():
-                    for read in read_batches(connection, query, READ):
-                        own, start = asked.slice(start, read.num_rows), start + read.num_rows
-                        columns = [own["id"], read["job"], *self._checked(read, own["state"])]
-                        batch = pa.record_batch(columns, names=[ID, "id", *ADDED])
-                        # A later call may have sent other values under a forgotten id.
-                        yield batch.filter(pc.equal(read["job"], own["job"]))
-
-    def _checked(self, read: pa.RecordBatch, surveyed: pa.Array) -> list[pa.Array]:
-        """A result that the survey has found completed has passed the check already."""
-        import pyarrow as pa
-
-        if self.kind is None and not self.is_strict:
-            return [read[name] for name in ADDED]
-        states, results, errors = (read[name].to_pylist() for name in ADDED)
-        for n, earlier in enumerate(surveyed.to_pylist() if self.is_strict else ()):
-            if states[n] == "completed" != earlier and (fault := fault_of(self.kind, results[n])):
-                states[n], results[n], errors[n] = "failed", None, fault
-        if self.kind is not None:
-            results = list(map(renamer(self.kind), results))
-        return [pa.array(column, pa.string()) for column in (states, results, errors)]
+    def skip(self, connection: Connection, job_ids: Sequence[int]) -> int:
+        """Returns how many it could: the role may be no operator, or an operator be quicker."""
+        skipped = 0
+        for job_id in job_ids:
+            with suppress(*UNSKIPPED), connection.transaction():
+                given = [self.queue, job_id, "its row has changed"]
+                connection.execute("select pgbaton.skip_job(%s, %s, reason => %s)", given)
+                skipped += 1
+        return skipped

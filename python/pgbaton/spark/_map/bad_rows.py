@@ -1,7 +1,7 @@
 """Finds the rows that PostgreSQL cannot store, and says why in terms of the user's columns.
 
-The database refuses one row at a time, and a NUL would already fail the comparison with earlier
-jobs. So the common faults are found first: a cheap test in Spark picks suspects, and Python judges
+The database refuses one row at a time, and a NUL would already fail the hashing of its values.
+So the common faults are found first: a cheap test in Spark picks suspects, and Python judges
 those. The database has the last word on the rest, such as a payload that only grows too large as
 jsonb.
 """
@@ -37,9 +37,7 @@ class BadRows:
     """Which faults are looked for before the database sees a row."""
 
     sets_aside: bool
-    """All of them."""
-    compares: bool
-    """Otherwise only text that cannot be compared or looked up: a known row is not sent."""
+    """All of them. Otherwise only text that the database could not hash."""
 
     def suspect(self, frame: DataFrame) -> str:
         """SQL that is true for each bad row, and for few others."""
@@ -74,14 +72,13 @@ class BadRows:
                     yield pa.record_batch(found, names=["id", "sqlstate", "reason"])
 
     def _faults(self, row: dict[str, Any], has_key: bool) -> Iterator[Refusal]:
-        sees_values = self.sets_aside or self.compares
-        for name in LABELS if sees_values else ["id"]:
+        for name in LABELS:
             text = row[name] or b""
             if b"\0" in text:
                 yield Refusal(NO_TEXT, f"{LABELS[name]} {NUL}")
             if text.decode(errors="replace").encode() != text:
                 yield Refusal(NO_TEXT, f"{LABELS[name]} holds bytes that are not UTF-8")
-        if sees_values and (column := _column_with_nul(row["payload"])):
+        if column := _column_with_nul(row["payload"]):
             yield Refusal(NUL_IN_JSON, f"{column} {NUL}")
         if not self.sets_aside:
             return

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import logging
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from pyspark.errors import PySparkException
-from pyspark.sql import DataFrame
+from pyspark.sql import Column, DataFrame, Window
 from pyspark.sql import functions as F
 
 from pgbaton._util.safe_log import SafeLog
@@ -15,8 +15,8 @@ from pgbaton._util.text import quoted
 from pgbaton.spark._compat import Py4JError
 from pgbaton.spark._errors import Refusal
 from pgbaton.spark._map.bad_rows import BadRows, explained, named, shown_id
-from pgbaton.spark._map.columns import FAULT, ID, KEY, POSITION, VALUES
-from pgbaton.spark._rows import ORDER, PREFIX, ROW, TIE, Wanted, job_rows
+from pgbaton.spark._map.columns import FAULT, HASH, ID, IS_HELD, KEY, POSITION, VALUES
+from pgbaton.spark._rows import PREFIX, ROW, TIE, Wanted, job_rows
 
 LOST = re.compile(r"CHECKPOINT_RDD_BLOCK_ID_NOT_FOUND|Checkpoint block \S+ not found")
 MOST_LOSSES = 3  # during one step
@@ -30,9 +30,12 @@ class InputRows:
     other rows.
     """
 
-    def __init__(self, df: DataFrame, wanted: Wanted, bad_rows: BadRows) -> None:
-        jobs = job_rows(df, wanted, [F.struct(df["*"]).alias(VALUES)])
-        self._source = jobs.frame.withColumnRenamed(ROW, POSITION)
+    def __init__(
+        self, df: DataFrame, wanted: Wanted, bad_rows: BadRows, extra: Sequence[Column]
+    ) -> None:
+        jobs = job_rows(df, wanted, [F.struct(df["*"]).alias(VALUES), *extra])
+        source = jobs.frame.withColumnRenamed(ROW, POSITION)
+        self._source = source.withColumn(HASH, F.unhex(F.sha2(ID, 256)))
         self._job_columns = ", ".join(PREFIX + name for name in jobs.names)
         self._frame: DataFrame | None = None
         self._fingerprint: tuple[object, ...] | None = None
@@ -45,8 +48,6 @@ class InputRows:
         """The distinct rows that cannot be stored."""
         self.first_aside: str | None = None
         """The id and the fault of one of them."""
-        self.unordered: tuple[int, str] | None = None
-        """How many rows have a null in order_by and share their key, and one such key."""
         self._bad_rows = bad_rows
         self._refused: dict[bytes, str] = {}
 
@@ -83,7 +84,7 @@ class InputRows:
             frame = self._with_faults(frame) if has_suspects else frame
             for row_id, reason in self._refused.items():
                 frame = self._with_fault(frame, row_id, reason)
-            self._frame = frame
+            self._frame = self._with_holds(frame)
         return self._frame
 
     def refuse(self, rows: DataFrame, refusal: Refusal) -> None:
@@ -91,7 +92,7 @@ class InputRows:
         row_id, refusal = explained(rows, refusal)
         if not self._bad_rows.sets_aside or row_id in self._refused:
             named(row_id, refusal).throw()
-        self._frame = self._with_fault(self.frame(), row_id, refusal.message)
+        self._frame = self._with_holds(self._with_fault(self.frame(), row_id, refusal.message))
         self._refused[row_id] = refusal.message
 
     def _with_faults(self, frame: DataFrame) -> DataFrame:
@@ -110,48 +111,36 @@ class InputRows:
         is_row = F.col(ID).cast("binary") == F.lit(bytearray(row_id))
         return frame.withColumn(FAULT, F.when(is_row, reason).otherwise(others))
 
+    def _with_holds(self, frame: DataFrame) -> DataFrame:
+        if FAULT not in frame.columns or KEY not in frame.columns:
+            return frame
+        so_far = Window.partitionBy(KEY).orderBy(*self.order)
+        return frame.withColumn(IS_HELD, F.count(FAULT).over(so_far) > 0).localCheckpoint()
+
     def _note_aside(self, rows: int, row_id: bytes, reason: str) -> None:
         self.ids, self.set_aside = self.ids - rows, self.set_aside + rows
         self.first_aside = self.first_aside or f"{shown_id(row_id)}: {reason}"
 
     def _check(self, frame: DataFrame) -> tuple[tuple[object, ...], bool]:
         """Returns a fingerprint of the jobs in any order, and whether a row may be bad."""
-        nulls = [f"{name} is null" for name in frame.columns if name.startswith(ORDER)]
-        lacks_order = " or ".join(nulls) or "false"
         hashes = frame.selectExpr(
             f"{ID} as id",
             f"xxhash64({self._job_columns}) as h",
             f"{self._bad_rows.suspect(frame)} as s",
-            f"{lacks_order} as u",
         )
-        of_id = ("count(1) n", "min(h) lo", "max(h) hi", "any(s) s", "any(u) u")
+        of_id = ("count(1) n", "min(h) lo", "max(h) hi", "any(s) s")
         ids = hashes.groupBy("id").agg(*map(F.expr, of_id))
-        [(without_id, repeated, self.ids, rows, digest, has_suspects, has_nulls)] = ids.selectExpr(
-            "sum(if(id is null, n, 0))",
+        [(repeated, self.ids, rows, digest, has_suspects)] = ids.selectExpr(
             "min(if(lo <> hi, id, null))",
             "count(1)",
             "coalesce(sum(n), 0)",
             "bit_xor(xxhash64(lo, n))",
             "any(s)",
-            "any(u)",
         ).collect()
-        if without_id:
-            raise ValueError(
-                f"the id is null in {without_id:,} of the rows: filter them out, or fill it in"
-            )
         if repeated is not None:
             raise ValueError(
                 f"rows with different values have the same id, such as {quoted(repeated)}:"
                 " add the columns that tell them apart to id, or keep one with dropDuplicates"
             )
         self.duplicates = rows - self.ids
-        self.unordered = _unordered(frame, lacks_order) if has_nulls else None
         return (rows, digest), bool(has_suspects)
-
-
-def _unordered(frame: DataFrame, lacks_order: str) -> tuple[int, str] | None:
-    """The order of a key's only row does not matter."""
-    of_key = (f"min({ID}) <> max({ID}) as has_several", f"count_if({lacks_order}) as n")
-    keys = frame.where(F.col(KEY).isNotNull()).groupBy(KEY).agg(*map(F.expr, of_key))
-    [(rows, key)] = keys.where("has_several and n > 0").agg(F.sum("n"), F.min(KEY)).collect()
-    return (rows, key) if rows else None

@@ -2,50 +2,52 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Sequence
-from datetime import timedelta
+from datetime import date, datetime, timedelta
 from functools import partial
 from typing import Any, get_args
 
 from pyspark.sql import DataFrame
+from pyspark.sql import functions as F
 from pyspark.sql.types import DataType
 
 from pgbaton._serde.arguments import (
     argument,
     boolean,
     check_function,
+    integer,
     interval,
     required_text,
 )
-from pgbaton._util.safe_log import SafeLog
-from pgbaton.models import OnExhausted
+from pgbaton._util.text import quoted
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import plain_errors
-from pgbaton.spark._map.answers import Answers, check_names
+from pgbaton.spark._map import scope
+from pgbaton.spark._map.answers import Answers, OnChangedRow
 from pgbaton.spark._map.backlog import Backlog
 from pgbaton.spark._map.bad_rows import BadRows
-from pgbaton.spark._map.changes import Changes
-from pgbaton.spark._map.columns import DEDUP, KEY, PAYLOAD, TAGS
-from pgbaton.spark._map.ids import row_id
+from pgbaton.spark._map.call import Call, Snapshot, version_text
+from pgbaton.spark._map.columns import CLEAR_ID, KEY, PAYLOAD, TAGS
+from pgbaton.spark._map.finder import Finder
+from pgbaton.spark._map.fingerprint import fingerprint
+from pgbaton.spark._map.ids import id_columns, row_id
 from pgbaton.spark._map.input_rows import InputRows
-from pgbaton.spark._map.known_jobs import KnownJobs
 from pgbaton.spark._map.lists import list_size, shortfall
 from pgbaton.spark._map.messages import WRONG_SCHEMA, Messages
-from pgbaton.spark._map.queue_setup import QueueSetup, rate_limits
-from pgbaton.spark._map.steps import OnChangedRow, StepFinder
+from pgbaton.spark._map.queue_setup import OF_LIMITS, OF_QUEUE, QueueSetup, rate_limits, take
+from pgbaton.spark._map.removals import check_removals, require_removed, send_removals
+from pgbaton.spark._map.result import check_names, joined
+from pgbaton.spark._map.rounds import Rounds
 from pgbaton.spark._map.strict_results import fault_of
-from pgbaton.spark._map.survey import Survey
-from pgbaton.spark._progress import progress
+from pgbaton.spark._map.survey import CHANGED, EDITED, NEW, REMOVED, Survey
+from pgbaton.spark._map.values import map_paths
 from pgbaton.spark._ranges import DEFAULT_PARTITIONS, check_partitions
-from pgbaton.spark._rows import ColumnOrName, Wanted, existing
+from pgbaton.spark._rows import ColumnOrName, Wanted, as_json, existing
 from pgbaton.spark._typed import data_type
 from pgbaton.spark._work.row_work import RowWork
 from pgbaton.spark._workers import require_workers
-from pgbaton.spark._write.enqueue import Method, OnBadRows, enqueue
+from pgbaton.spark._write.enqueue import OnBadRows, enqueue
 from pgbaton.tasks import Task
-
-log = SafeLog(logging.getLogger("pgbaton.spark"))
 
 
 @plain_errors()
@@ -61,27 +63,26 @@ def map_rows(
     key: ColumnOrName | Sequence[ColumnOrName] | None = None,
     order_by: ColumnOrName | Sequence[ColumnOrName] | None = None,
     tenant: ColumnOrName | None = None,
-    rate: int | tuple[int, timedelta] | None = None,
-    rate_burst: int | None = None,
-    max_attempts: int | None = None,
-    on_exhausted: OnExhausted | str | None = None,
-    retention: timedelta | None = None,
-    retry_failed: bool = False,
+    version: str | int | None = None,
     on_changed_row: OnChangedRow = "fail",
-    output_prefix: str = "",
-    partitions: int = DEFAULT_PARTITIONS,
-    method: Method | None = None,
+    on_removed: Callable[..., Any] | None = None,
+    max_removed: int | None = None,
+    as_of: datetime | date | int | None = None,
+    retry_failed: bool = False,
+    retention: timedelta | None = None,
+    rate: int | tuple[int, timedelta] | None = None,
     max_calls: int | None = None,
-    strict_results: bool = False,
+    strict_results: bool | None = None,
     on_bad_rows: OnBadRows = "fail",
-    **process_options: Any,
+    output_prefix: str = "",
+    **settings: Any,
 ) -> DataFrame:
     """Calls the handler for each row on Spark's executors, and returns the rows with the answers.
 
-    The work is done before it returns. The queue remembers each id and its answer, so a repeated
-    call runs only the rows that are new or unfinished. It also runs the jobs that earlier calls
-    left in the queue. A row that fails does not fail the call. It prints what it is about to run,
-    its progress, and what it did to stderr.
+    The work is done before it returns. The queue keeps each answer, so a repeated call runs only
+    the rows that are new or unfinished, and those ahead of them in their keys. A row that fails
+    does not fail the call. It prints what it is about to run, its progress, and what it did to
+    stderr.
 
     Args:
         df (DataFrame): the rows. They are computed once, and kept on the executors.
@@ -95,159 +96,211 @@ def map_rows(
         id (Column | str | list): the columns that identify a row, in this call and in later ones.
             Rows with the same id and values share one job.
         result_schema (str | DataType): the type of the results, such as "label string, score
-            double". A value that does not fit fails the action, unless strict_results is set.
-            Default: JSON text.
+            double". A result that does not fit fails its attempt. Default: JSON text.
         payload (list[str]): the columns that the handler gets; default all.
         key (Column | str | list): rows of one key run one at a time, in order; as for `enqueue`.
         order_by (Column | str | list): that order; default the DataFrame's.
         tenant (Column | str): as for `enqueue`. It turns the queue's tenant mode on, unless that
             was turned off.
-        rate (int | tuple): sets the queue's rate limit: attempts a second, or a count and a
-            timedelta.
-        rate_burst (int): as for `Client.set_queue_limits`.
-        max_attempts (int): sets that of the queue; 10 for a new one.
-        on_exhausted (str): sets that of the queue: the rows behind a failed row of their key wait
-            with "block", as in a new queue, and run with "continue".
-        retention (timedelta): sets how long the queue remembers an answer; 14 days for a new one.
-        retry_failed (bool): first retry each failed job of the queue, with its unused attempts
-            and one more, or two more in lists. With strict_results, also run the rows whose stored
-            result is missing or does not fit. Default false.
+        version (str | int): only the answers of this version count. Default: that of the queue's
+            last call, if the handler's code and constants are the same.
         on_changed_row (str): if the queue knows an id with another payload, key or tenant: "fail"
             (default) raises; "sync", for a handler with effects, runs the row whenever it differs
             from its latest job; "rerun", for a model, runs it once for each new value; "keep" gives
-            it the answer to its first values, and needs no pgbaton_monitor. A null column is no
-            change.
-        output_prefix (str): the start of the names of the three added columns; default none.
-        partitions (int): maximum number of connections that write or read rows in parallel.
-        method (str): as for `enqueue`.
-        max_calls (int): the most calls of the handler, with retries and snoozes; a list is one
+            it the answer to its first values. A null column is no change.
+        on_removed (Callable): a handler for the rows that earlier calls with on_removed had, and df
+            has not. The payload of its job has the id's columns. Needs "sync" or "fail".
+        max_removed (int): the most rows that may have left. Default: half of the known ones or
+            three, whichever is more, and none if df is empty.
+        as_of (datetime | date | int): which snapshot df is. A call with an older one than the queue
+            has seen sends and removes nothing. Once passed, it is required.
+        retry_failed (bool): first retry the failed rows, with their unused attempts and one more,
+            or two more in lists. Also run the rows whose stored result is missing or does not fit.
+        retention (timedelta): sets how long the queue keeps an answer; without limit in a new one.
+            It also shortens that of the jobs, if that is longer.
+        rate (int | tuple): sets the queue's rate limit: attempts a second, or a count and a
+            timedelta.
+        max_calls (int): the most calls of the handlers, with retries and snoozes; a list is one
             call. The call returns when they are used up, and never makes more. Default: no limit.
-        strict_results (bool): a result that is None or only nulls, is left out of a list or does
-            not fit result_schema fails its attempt, and is its row's error. Default false.
+        strict_results (bool): whether a result that is None or only nulls fails its attempt.
+            Default: true if there is a result_schema.
         on_bad_rows (str): for a row that PostgreSQL cannot store, such as one with a NUL: "fail"
             (default) raises an error that names it; "aside" returns it as failed, with the reason.
-        **process_options: other arguments of `process` and `Worker`, such as tasks, capacity,
-            lifespan, timeout or max_size.
+        output_prefix (str): the start of the names of the three added columns; default none.
+        **settings: those of `Client.update_queue`, `Client.set_queue_limits`, `process` and
+            `Worker`, such as max_attempts, rate_burst, tasks, lifespan or max_size, and the
+            partitions of `enqueue`. A new queue has 10 attempts, and the horizon is one hour.
 
     Returns:
         DataFrame: every row of df, in its order, with three more columns: state, which is its
-        job's, or "gone" if that was deleted since; result; and error, the last one of a row that
-        has not completed. Each action reads the answers from the database, and calls no handler.
+        job's, or "outdated" if as_of kept it from being sent; result; and error, the last one of a
+        row that has not completed. They are as the call left them, and kept on the executors.
 
     Raises:
         ValueError: an id is null or belongs to different values, df has one of the added columns,
-            a key is passed for a queue that is not FIFO, or more rows would run than max_calls
-            allows. Nothing is enqueued.
+            a key is passed for a queue that is not FIFO, the handler has changed, too many rows
+            have left, or more rows would run than max_calls allows. Nothing is enqueued.
         NotPermitted: the role may not do what the call needs.
-        psycopg.Error: a row cannot be stored. Nothing is enqueued.
-        TooManyFailures: stop_after_failures was reached; the other rows stay queued.
-        RuntimeError: an executor was lost, and computing df again gave other rows.
+        psycopg.Error: a row cannot be stored. No row is enqueued.
+        TooManyFailures: nearly all attempts failed; the other rows stay queued.
+        RuntimeError: a removal has not completed; or an executor was lost, and computing df again
+            gave other rows.
     """
     messages = Messages(queue)
-    _check_arguments(df, handler, payload, on_changed_row)
-    for name, value in {"dsn": dsn, "queue": queue, "output_prefix": output_prefix}.items():
+    _check_input(df, payload, output_prefix)
+    _check_handlers(handler, on_removed, on_changed_row, max_removed)
+    for name, value in {"dsn": dsn, "queue": queue}.items():
         with argument(name):
             required_text(value)
-    flags = {"retry_failed": retry_failed, "strict_results": strict_results}
-    for name, flag in flags.items():
+    for name, flag in {"retry_failed": retry_failed, "strict_results": strict_results}.items():
         with argument(name):
             boolean(flag)
     if on_bad_rows not in get_args(OnBadRows.__value__):
         raise ValueError(f'on_bad_rows is "{on_bad_rows}": pass "fail" or "aside"')
     with argument("retention"):
         interval(retention)
-    check_partitions(partitions)
-    check_names(df.columns, output_prefix)
-    spark, limits = df.sparkSession, rate_limits(rate, rate_burst)
+    check_partitions(partitions := settings.pop("partitions", DEFAULT_PARTITIONS))
+    spark, target = df.sparkSession, Target.resolve(dsn)
+    limits = rate_limits(rate, take(settings, OF_LIMITS))
+    has_key, of_queue = key is not None, take(settings, OF_QUEUE)
+    setup = QueueSetup(target, queue, has_key, tenant is not None, of_queue, limits, retention)
+
     kind = None if result_schema is None else data_type(spark, result_schema, "result_schema")
+    check = partial(_fault, kind, kind is not None if strict_results is None else strict_results)
     wanted = Wanted(payload, key, order_by, tenant=tenant, dedup=row_id(df, id))
-    rows = InputRows(df, wanted, BadRows(on_bad_rows == "aside", on_changed_row != "keep"))
-    sent = df if payload is None else df.select(*(existing(df, name) for name in payload))
-    check = partial(fault_of, kind) if strict_results else None
+    id_type, clear_id = None, []
+    if on_removed is not None:
+        id_type = df.select(*id_columns(df, id)).schema
+        named = (c.alias(name) for c, name in zip(id_columns(df, id), id_type.names, strict=True))
+        clear_id = [as_json(F.struct(*named), id_type, "id").alias(CLEAR_ID)]
+    rows = InputRows(df, wanted, BadRows(on_bad_rows == "aside"), clear_id)
+    payload_type = (
+        df if payload is None else df.select(*(existing(df, n) for n in payload))
+    ).schema
+    check_result = check if kind is not None or strict_results else None
     work = RowWork(
-        spark,
-        dsn,
-        queue,
-        handler,
-        caller=map_rows,
-        payload_type=sent.schema,
-        check_result=check,
-        max_calls=max_calls,
-        options=process_options,
-    )
+        spark, dsn, queue, handler, caller=map_rows, payload_type=payload_type,
+        check_result=check_result, on_removed=on_removed, removed_type=id_type,
+        max_calls=max_calls, options=settings,
+    )  # fmt: skip
+    snapshot = None if as_of is None else Snapshot.of(as_of)
+    own = fingerprint(handler, settings.get("lifespan"))
+    call = Call(queue, own, version_text(version), snapshot, list(map_paths(payload_type)))
 
-    target = Target.resolve(dsn)
-    given = {"max_attempts": max_attempts, "on_exhausted": on_exhausted, "retention": retention}
-    settings = {name: value for name, value in given.items() if value is not None}
-    setup = QueueSetup(target, queue, key is not None, tenant is not None, settings, limits)
-    exists, jobs = setup.exists(), KnownJobs(target, queue, retention)
-    changes = None if on_changed_row == "keep" else Changes(sent.schema, on_changed_row != "sync")
-    if exists and changes is not None:
-        jobs.require_monitor()
+    if found := setup.find():
+        with target.connect() as connection:
+            call.compare(connection)
+    if call.change == "name" or (call.change and not retry_failed):
+        raise call.refusal()
     require_workers(spark)
+    tag = scope.tag(call.version)
+    answers = Answers(target, queue, tag, on_changed_row, call.map_paths, retention)
+    holds_keys = of_queue.get("on_exhausted", found.on_exhausted if found else None) != "continue"
+    finder = Finder(answers, kind, check_result, retry_failed)
+    survey = Survey(spark, rows, finder, partitions, holds_keys)
+    survey.finds_removed = bool(on_removed and found and not call.newer)
+    if call.newer:
+        survey.steps, survey.unsent = (), "outdated"
+    counts = survey.take(has_queue=bool(found))
+    if call.change and not counts.dead_letters + counts.unusable:
+        raise call.refusal()
 
-    finder = StepFinder(jobs, changes, on_changed_row, check, retry_failed)
-    survey = Survey(rows, finder, partitions)
-    checking = partial(progress, spark, f'checking the rows for "{queue}"')
-    with checking():
-        counts = survey.take(has_queue=exists)
+    def result() -> DataFrame:
+        return rows.use(lambda frame: joined(frame, survey.answers(frame), kind, output_prefix))
+
+    if call.newer:
+        messages.warn(f"nothing is sent or removed: as_of={snapshot} is before {call.newer}")
+        return result()
+    if counts.sending[CHANGED]:
+        raise _changed(queue, counts.sending[CHANGED], *survey.change(CHANGED, payload_type))
     if retry_failed and counts.has_wrong_schema:
         raise ValueError(f"{WRONG_SCHEMA}. Nothing was retried")
-    horizon = process_options.get("horizon", timedelta(hours=1))
-    backlog = Backlog.of(jobs, counts, horizon, retry_failed) if exists else Backlog(rows.ids)
-    backlog.check_cap(queue, max_calls, list_size(process_options))
-    setup.apply(exists)
-    messages.before(counts, backlog, rows, retry_failed, survey.edit())
-    if short_lists := shortfall(target, queue, process_options):
+    known = rows.ids + rows.set_aside - counts.sending[NEW] + counts.sending[REMOVED]
+    check_removals(queue, counts.sending[REMOVED], known, rows.ids, max_removed)
+    backlog = Backlog(answers, settings.get("horizon", timedelta(hours=1)))
+    has_others = False
+    if found and (counts.live or counts.sending.total()):
+        if has_key and on_removed is None:
+            backlog.refuse_removals()
+        has_others = backlog.set_others_aside(counts)
+        survey.take_up()
+    if max_calls is not None:
+        backlog.check_cap(counts, retry_failed, max_calls, list_size(settings))
+    with setup.applied(exists=bool(found)) as connection:
+        call.accept(connection, retention)
+    if call.change:
+        messages.say("the handler has changed, which counts as a correction: its answers stay")
+    edit = survey.change(EDITED, payload_type)[2] if counts.sending[EDITED] else None
+    messages.before(counts, rows, retry_failed, edit)
+
+    if counts.sending.total() + counts.live and (short_lists := shortfall(target, queue, settings)):
         messages.warn(short_lists)
 
-    options: dict[str, Any] = {"partitions": partitions, "method": method}
-    if key is not None:
-        options |= {"key": KEY, "order_by": rows.order}
-    if tenant is not None:
-        options["tags"] = TAGS
-    send = partial(enqueue, dsn=dsn, queue=queue, payload=PAYLOAD, dedup=DEDUP, **options)
-    survey.prepare()
-    if retry_failed:
-        setup.retry_failed(has_lists=list_size(process_options) > 1)
-    while True:  # until the work has left no row that needs a step
-        survey.send(send)
-        work.run()
-        # Sending may have set further rows aside, which the counts still include.
-        if work.calls or counts.states["completed"] < rows.ids or rows.set_aside:
-            with checking():
-                counts = survey.take()
-        if work.ended_by:
-            break
-        has_freed_keys = (counts.sending.total() or counts.outdated) and survey.prepare()
-        if not (counts.sending.total() or has_freed_keys):
-            break
-        messages.again(counts)
+    send = partial(enqueue, dsn=dsn, queue=queue, dedup="dedup_id", partitions=partitions)
+    tags = F.array(F.lit(tag)) if tenant is None else F.array_append(TAGS, tag)
+    order: dict[str, Any] = {"key": KEY, "order_by": rows.order} if has_key else {}
+    send_rows = partial(send, payload=PAYLOAD, tags=tags, **order)
+    rounds = Rounds(survey, work, messages, tag, has_key and has_others)
+    retry = partial(setup.retry_failed, tag, list_size(settings) > 1) if retry_failed else None
+    counts = rounds.run(send_rows, partial(send_removals, send, tag, has_key), retry)
 
     completed = counts.states["completed"]
     messages.after(counts, rows, survey.causes() if completed < rows.ids else [], work)
-    expects_results = kind is not None or counts.without_result < completed
-    if counts.without_result and expects_results and not strict_results:
-        messages.without_results(counts.without_result)
     # A repeated call may have run only the bad rows of an input that is otherwise answered.
     if work.stop is not None and (work.stop.processed.unfinished or not completed):
         raise work.stop
-    answers = Answers(jobs, kind, strict_results)
-    return rows.use(lambda frame: answers.joined(frame, survey.found(frame), output_prefix))
+    require_removed(queue, survey)
+    return result()
 
 
-def _check_arguments(df: DataFrame, handler: object, payload: object, on_changed_row: str) -> None:
+def _fault(kind: DataType | None, is_strict: bool, result: str | None) -> str | None:
+    return fault_of(kind, result) if is_strict or result not in (None, "null") else None
+
+
+def _changed(queue: str, rows: int, row: str, job_id: int, what: str | None) -> ValueError:
+    others = f", like {rows - 1:,} more" if rows > 1 else ""
+    differs = f" It differs in {what}; see `pgbaton job show {job_id}`." if what else ""
+    return ValueError(
+        f'queue "{queue}" knows the id {quoted(row)} with other values{others}.{differs} Pass'
+        ' on_changed_row="sync" if the handler has effects, as on a CRM, and must see each change;'
+        ' "rerun" if it only computes an answer, as a model does, so that a value that returns is'
+        ' not paid for again; or "keep" to keep the first values and their answer. A new column'
+        " that the handler does not need can stay out of payload. To correct a row that failed,"
+        f" first run `pgbaton job retry {job_id} --new-payload JSON`"
+    )
+
+
+def _check_input(df: DataFrame, payload: object, output_prefix: str) -> None:
     if not hasattr(type(df), "isStreaming"):
         raise TypeError(f"df is of type {type(df).__name__}: pass a Spark DataFrame")
     if df.isStreaming:
         raise ValueError("the DataFrame is a stream: call map_rows on each batch in foreachBatch")
-    with argument("handler"):
-        check_function(handler, "one that takes a job")
-    if isinstance(handler, Task):
-        raise TypeError(f"{handler!r} does not take a job: pass a handler that calls it")
     is_names = isinstance(payload, list | tuple) and all(isinstance(n, str) for n in payload)
     if payload is not None and not (is_names and payload):
         raise TypeError(f"payload is {payload!r}: pass a list of one or more column names")
+    with argument("output_prefix"):
+        required_text(output_prefix)
+    check_names(df.columns, output_prefix)
+
+
+def _check_handlers(
+    handler: object, on_removed: object, on_changed_row: str, max_removed: int | None
+) -> None:
+    given = {"handler": handler} | ({} if on_removed is None else {"on_removed": on_removed})
+    for name, function in given.items():
+        with argument(name):
+            check_function(function, "one that takes a job")
+        if isinstance(function, Task):
+            raise TypeError(f"{function!r} does not take a job: pass a handler that calls it")
     if on_changed_row not in get_args(OnChangedRow.__value__):
         modes = '"sync", "rerun", "fail" or "keep"'
         raise ValueError(f'on_changed_row is "{on_changed_row}": pass {modes}')
+    if on_removed is not None and on_changed_row not in ("sync", "fail"):
+        raise ValueError(
+            f'with on_changed_row="{on_changed_row}" a receiver does not follow the table: pass'
+            ' "sync" with on_removed'
+        )
+    with argument("max_removed"):
+        integer(max_removed)
+    if max_removed is not None and (on_removed is None or max_removed < 0):
+        raise ValueError(f"max_removed is {max_removed}: pass 0 or more, and on_removed")

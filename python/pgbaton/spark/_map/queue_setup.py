@@ -2,31 +2,42 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
-import psycopg
 from psycopg import errors
 
 from pgbaton.client import Client
 from pgbaton.errors import KeyRequired, NotPermitted, UnknownQueue
+from pgbaton.models import QueueInfo
 from pgbaton.spark._dsn import Target
+from pgbaton.spark._map.answers import Connection
 
 type Rate = int | tuple[int, timedelta]
 # With a queue's usual 20, one row that always raises would hold the call for two hours.
 MAX_ATTEMPTS = 10
 # Rows arrive all at once and wait their turn, which is no reason for an alarm.
 LONGEST_WAIT = timedelta(days=1)
+# The lease is left to the Worker, which has one too.
+OWN = {"self", "queue", "policy", "lease", "rate_count", "rate_interval", "reset", "unlimited"}
+OF_QUEUE = inspect.signature(Client.update_queue).parameters.keys() - OWN
+OF_LIMITS = inspect.signature(Client.set_queue_limits).parameters.keys() - OWN
 
 
-def rate_limits(rate: Rate | None, burst: int | None) -> dict[str, Any]:
-    """The arguments of set_queue_limits that were passed. The database checks their ranges."""
-    limits: dict[str, Any] = {} if burst is None else {"rate_burst": burst}
+def take(settings: dict[str, Any], names: set[str]) -> dict[str, Any]:
+    """Removes these from the settings, and returns those that are not None."""
+    taken = {name: settings.pop(name, None) for name in sorted(names)}
+    return {name: value for name, value in taken.items() if value is not None}
+
+
+def rate_limits(rate: Rate | None, limits: dict[str, Any]) -> dict[str, Any]:
+    """The arguments of set_queue_limits. The database checks their ranges."""
     match rate:
-        case None if limits:
+        case None if "rate_burst" in limits:
             raise ValueError("rate_burst needs a rate")
         case None:
             return limits
@@ -50,15 +61,18 @@ class QueueSetup:
     has_tenant: bool
     settings: Mapping[str, Any]
     limits: Mapping[str, Any]
+    retention: timedelta | None = None
+    """That of the answers, which no job may outlast."""
 
-    def exists(self) -> bool:
-        """Raises if the queue's policy does not suit the call."""
+    def find(self) -> QueueInfo | None:
+        """Raises if the queue's policy does not suit the call, or the role may not see it."""
         try:
             with self.target.connect() as connection:
                 found = connection.execute("select pgbaton.requires_key(%s)", [self.queue])
                 [(is_fifo,)] = found.fetchall()
+                queue = self._info(connection)
         except UnknownQueue:
-            return False
+            return None
         if is_fifo and not self.has_key:
             raise KeyRequired(
                 f'queue "{self.queue}" is a FIFO queue: pass key, the column to keep in order'
@@ -68,45 +82,50 @@ class QueueSetup:
                 f'queue "{self.queue}" is not a FIFO queue, so it would not keep the order of a'
                 " key: use another queue, or call set_fifo_mode"
             )
-        return True
+        return queue
 
-    def apply(self, exists: bool) -> None:
-        """In one transaction, so that a refused setting changes nothing."""
+    @contextmanager
+    def applied(self, exists: bool) -> Iterator[Connection]:
+        """In one transaction with the block, so that a refused setting changes nothing."""
         action = "change the settings of" if exists else "create"
-        passed = [*self.settings, *(["rate"] if self.limits else [])]
+        passed = [*self.settings, *["rate"] * bool(self.limits)]
+        passed += ["retention"] * (self.retention is not None)
         advice = f" and do not pass {', '.join(passed)}" if passed else ""
         with self._operator(action, advice) as connection, connection.transaction():
-            client = Client(connection=connection)
+            client, settings = Client(connection=connection), dict(self.settings)
             if not exists:
-                self._create(connection)
-            elif self.settings:
-                client.update_queue(self.queue, **self.settings)
+                policy = "fifo" if self.has_key else "standard"
+                usual = {"max_attempts": MAX_ATTEMPTS, "longest_wait": LONGEST_WAIT}
+                given: dict[str, Any] = usual | settings
+                client.create_queue(self.queue, policy, **given)
+            elif settings:
+                client.update_queue(self.queue, **settings)
+            if self.retention is not None and self.retention < self._info(connection).retention:
+                client.update_queue(self.queue, retention=self.retention)
             if self.limits:
                 client.set_queue_limits(self.queue, **self.limits)
             if self.has_tenant and client.get_tenant_mode(self.queue).ignores_tenants:
                 client.set_tenant_mode(self.queue)
+            yield connection
 
-    def max_attempts(self) -> int | None:
-        """That of the queue; None if the role may not see it."""
-        with suppress(errors.InsufficientPrivilege), self.target.connect() as connection:
-            for queue in Client(connection=connection).list_queues():
-                if queue.queue == self.queue:
-                    return queue.max_attempts
-        return None
-
-    def retry_failed(self, has_lists: bool) -> None:
+    def retry_failed(self, tag: str, has_lists: bool) -> int:
         """A job's last attempt runs alone, so lists need one before it."""
         with self._operator("retry the failed jobs of") as connection:
-            Client(connection=connection).retry_jobs(self.queue, {"extra_attempts": 1 + has_lists})
+            chosen: Any = {"tags": [tag], "extra_attempts": 1 + has_lists}
+            return Client(connection=connection).retry_jobs(self.queue, chosen)
 
-    def _create(self, connection: psycopg.Connection[Any]) -> None:
-        client = Client(connection=connection)
-        policy = "fifo" if self.has_key else "standard"
-        settings: dict[str, Any] = {"max_attempts": MAX_ATTEMPTS, **self.settings}
-        client.create_queue(self.queue, policy, longest_wait=LONGEST_WAIT, **settings)
+    def _info(self, connection: Connection) -> QueueInfo:
+        with suppress(errors.InsufficientPrivilege):
+            for queue in Client(connection=connection).list_queues():
+                if queue.queue == self.queue:
+                    return queue
+        raise NotPermitted(
+            f'this role may not read the answers of queue "{self.queue}": grant it pgbaton_monitor'
+            " for that queue"
+        )
 
     @contextmanager
-    def _operator(self, action: str, advice: str = "") -> Iterator[psycopg.Connection[Any]]:
+    def _operator(self, action: str, advice: str = "") -> Iterator[Connection]:
         try:
             with self.target.connect() as connection:
                 yield connection

@@ -1,72 +1,72 @@
-"""On the driver: what the queue knows of the input, and the enqueueing of the other rows."""
+"""On the driver: what the queue knows of the input, and the steps that its rows ask for."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 import psycopg
-from pyspark.sql import DataFrame
+from pyspark.sql import DataFrame, SparkSession
 from pyspark.sql import functions as F
+from pyspark.sql.types import DataType
 
-from pgbaton._util.text import quoted
 from pgbaton.spark._errors import refusals, refused_row
+from pgbaton.spark._map import scope
+from pgbaton.spark._map.answers import Answers, Connection
 from pgbaton.spark._map.bad_rows import storable
-from pgbaton.spark._map.columns import DEDUP, ID, KEY, POSITION, job_values
-from pgbaton.spark._map.input_rows import InputRows
-from pgbaton.spark._map.known_jobs import KnownJobs
-from pgbaton.spark._map.steps import (
-    BLOCKED,
-    CHANGED,
-    DEAD_LETTER,
-    EDITED,
-    EMPTY,
-    FAILED,
-    FOUND,
-    MISFIT,
-    NEW,
-    RENEW,
-    SENDING,
-    UNFINISHED,
-    WAITING,
-    StepFinder,
+from pgbaton.spark._map.columns import (
+    CLEAR_ID,
+    FAULT,
+    HASH,
+    ID,
+    IS_HELD,
+    KEY,
+    POSITION,
+    job_values,
 )
+from pgbaton.spark._map.finder import FOUND, UNUSABLE, Finder
+from pgbaton.spark._map.input_rows import InputRows
+from pgbaton.spark._map.strict_results import MISFIT
+from pgbaton.spark._map.values import difference
+from pgbaton.spark._progress import progress
 
 if TYPE_CHECKING:
     import pyarrow as pa
 
+NEW, EDITED, CHANGED, REMOVED = "new", "edited", "changed", "removed"
+AGAIN = ("overtaken", "other version", REMOVED)
+"""The steps that jobs can make necessary while the call runs."""
+SENDING = (NEW, EDITED, UNUSABLE, *AGAIN)
 FEWEST_ROWS_A_TASK = 2000
 MOST_CAUSES = 5
 FEW_MISFITS = 9
+HELD = "an earlier row of its key cannot be stored"
 
 
 @dataclass
 class Counts:
-    """Each distinct row counts in one of `sending` and `states`."""
+    """Each distinct row counts in one of `sending`, `states` and `removals`."""
 
     sending: Counter[str] = field(default_factory=Counter)
-    """The rows to enqueue, by the reason."""
+    """The rows and removals to enqueue, by their step."""
     states: Counter[str] = field(default_factory=Counter)
-    dead_letters: int = 0
-    """Of the failed ones: those that `retry_jobs` retries."""
-    unusable: int = 0
-    """Of the failed ones: those whose stored result is missing or does not fit."""
-    misfits: int = 0
-    """The rows whose stored result does not fit, whether or not they run again."""
+    removals: Counter[str] = field(default_factory=Counter)
+    """The states of those that were sent."""
+    live: int = 0
+    """The live jobs of all these rows."""
     outdated: int = 0
-    """The dead letters of edited rows, to skip."""
-    without_result: int = 0
-    """Of the completed ones."""
-    id_updates: int = 0
-    """The ids to forget or renew."""
-
-    @property
-    def left(self) -> int:
-        """The rows whose jobs may still run."""
-        return self.states[UNFINISHED] + self.states[WAITING]
+    """Of those: the dead letters to skip."""
+    dead_letters: int = 0
+    """Of those: the dead letters that stand for a row or a removal."""
+    left: int = 0
+    """The rows whose jobs may still run."""
+    unusable: int = 0
+    """The rows whose stored result is missing or does not fit."""
+    misfits: int = 0
+    to_reserve: int = 0
 
     @property
     def has_wrong_schema(self) -> bool:
@@ -77,178 +77,241 @@ class Counts:
 class Survey:
     """Keeps a row of `FOUND` for each id on the executors."""
 
-    def __init__(self, rows: InputRows, finder: StepFinder, partitions: int) -> None:
+    def __init__(
+        self,
+        spark: SparkSession,
+        rows: InputRows,
+        finder: Finder,
+        partitions: int,
+        holds_keys: bool,
+    ) -> None:
         self.counts = Counts()
+        self.steps: Sequence[str] = SENDING
+        """Those that the call takes. A row that asks for another is in the state `unsent`."""
+        self.unsent = "gone"
+        self.finds_removed = False
+        self._spark = spark
         self._rows = rows
         self._finder = finder
         self._partitions = partitions
+        self._holds_keys = holds_keys
         self._found: DataFrame | None = None
         self._source: DataFrame | None = None
-        self._has_sent = False
 
     def take(self, has_queue: bool = True) -> Counts:
-        """Looks at the rows' jobs as they are now.
+        """Looks at the rows, except those that an earlier look has found settled."""
 
-        Raises:
-            ValueError: the queue knows an id with other values.
-        """
-        if has_queue:
-            self._rows.use(self._take)
-        else:
-            self._source = self._rows.use(lambda frame: frame)
-            self.counts = Counts(Counter({NEW: self._rows.ids}))
+        def look(frame: DataFrame) -> None:
+            if self._is_of(frame):
+                frame.count()  # executors may have been lost meanwhile
+                self._renew(frame, "step is not null or live_jobs is not null", self._finder)
+            self.counts = self._count(self.found(frame))
+
+        with progress(self._spark, f'checking the rows for "{self._finder.answers.queue}"'):
+            if has_queue:
+                self._rows.use(look)
+            else:
+                ids = self._rows.use(lambda _: self._rows.ids)
+                self.counts = Counts(Counter({NEW: ids}), to_reserve=ids)
         return self.counts
 
-    def prepare(self) -> int:
-        """Frees and renews ids. Skips the dead letters of edited rows, and returns how many."""
+    def found(self, frame: DataFrame, reserves: bool = False) -> DataFrame:
+        """That of the last look, or of a new one if the rows were lost since."""
+        if self._found is None or frame is not self._source:
+            finder = replace(self._finder, reserves=reserves)
+            self._found = self._asked(frame).mapInArrow(finder, FOUND).localCheckpoint()
+            self._source = frame
+        return self._found
 
-        def update(frame: DataFrame) -> int:
-            has_work = "(step is not null and job is not null) or size(outdated) > 0"
-            updates = partial(_update_jobs, self._finder.jobs)
-            skipped = self.found(frame).where(has_work).mapInArrow(updates, "n long")
-            return sum(row.n for row in skipped.collect())
+    def send(
+        self, enqueue: Callable[[DataFrame], object], remove: Callable[[DataFrame], object]
+    ) -> None:
+        """Reserves answers for the rows that need a job, and enqueues them in their order.
 
-        return self._rows.use(update) if self.counts.id_updates or self.counts.outdated else 0
-
-    def send(self, enqueue: Callable[[DataFrame], object]) -> None:
-        """Enqueues the rows that need a job, in their order. It stores nothing for the others."""
-        while not self._rows.use(partial(self._send, enqueue)):
+        The rows are passed with the column `dedup_id`, and the removals with `row_id` too.
+        """
+        while self.counts.to_reserve and not self._rows.use(partial(self._send, enqueue, remove)):
             pass  # a row was set aside
-        self._has_sent = True
+        self._finder = replace(self._finder, retries=False)
 
-    def causes(self) -> list[tuple[str, str, int]]:
+    def take_up(self) -> int:
+        """Lets the call run the live jobs of its rows. Returns how many it could not before."""
+        return self._on_jobs("live_jobs", self.counts.live, _take_up)
+
+    def skip_outdated(self) -> int:
+        return self._on_jobs("outdated_jobs", self.counts.outdated, Answers.skip)
+
+    def answers(self, frame: DataFrame) -> DataFrame:
+        """The state, result and error of each HASH."""
+        error = f"if(is_held and step is not null, '{HELD}', error) as error"
+        rows = self.found(frame).where("values is not null")
+        return rows.selectExpr(f"hash as {HASH}", f"{self._state} as state", "result", error)
+
+    def causes(self, of_removals: bool = False) -> list[tuple[str, str, int]]:
         """The state, an example and the number of rows for the commonest errors."""
 
         def commonest(frame: DataFrame) -> list[tuple[str, str, int]]:
-            groups = self.found(frame).where("cause is not null").groupBy("state", "cause")
-            causes = groups.agg(F.min("error").alias("error"), F.count("*").alias("n"))
-            top = causes.orderBy(F.desc("n"), "error").limit(MOST_CAUSES).collect()
-            return [(_name(row.state), row.error, row.n) for row in top]
+            rows = self.found(frame).where(f"error is not null and isnull(values) = {of_removals}")
+            # Equal for errors that differ only in their numbers and values.
+            cause = F.regexp_replace(F.left("error", F.lit(300)), r"(?s)\. It was .*|\w*\d\w*", "#")
+            causes = rows.groupBy("state", cause).agg(F.min("error"), F.count("*"))
+            top = causes.toDF("state", "cause", "error", "n").orderBy(F.desc("n"), "error")
+            return [(row.state, row.error, row.n) for row in top.take(MOST_CAUSES)]
 
         return self._rows.use(commonest)
 
-    def edit(self) -> str | None:
-        """What differs in one of the edited rows."""
+    def change(self, step: str, kind: DataType) -> tuple[str, int, str | None]:
+        """The id of a row with this step, its job, and what differs from that."""
 
-        def first(frame: DataFrame) -> str | None:
-            edited = self.found(frame).where(F.col("step") == EDITED).take(1)
-            return edited[0].error if edited else None
+        def first(frame: DataFrame) -> tuple[str, int, str | None]:
+            changed = self.found(frame).where(F.col("step") == step).select("hash", "job_id")
+            [(row_hash, job_id)] = changed.orderBy(F.desc("job_id")).take(1)
+            row = frame.where(F.col(HASH) == F.lit(bytearray(row_hash)))
+            [(row_id, *values)] = row.selectExpr(ID, *job_values(frame).values()).take(1)
+            with self._finder.answers.target.connect() as connection:
+                return row_id, job_id, difference(connection, job_id, kind, *values)
 
-        return self._rows.use(first) if self.counts.sending[EDITED] else None
+        return self._rows.use(first)
 
-    def found(self, frame: DataFrame) -> DataFrame:
-        """That of the last look, or of a new one if the rows were lost since."""
-        if self._found is None or frame is not self._source:
-            self._take(frame)
-        assert self._found is not None
+    def _is_of(self, frame: DataFrame) -> bool:
+        return frame is self._source
+
+    @property
+    def _sends(self) -> str:
+        return f"(nvl(step, '') in ({', '.join(map(repr, [*self.steps, '?']))}) and not is_held)"
+
+    @property
+    def _reserves(self) -> str:
+        has_changes = "outdated_jobs is not null or lacks_id and row_id is not null"
+        return f"({self._sends} or step is null and ({has_changes}))"
+
+    @property
+    def _state(self) -> str:
+        return f"if(step is null, state, if(is_held, 'waiting', '{self.unsent}'))"
+
+    def _asked(self, frame: DataFrame) -> DataFrame:
+        values = job_values(frame)
+        row_id = "string(null)"
+        if CLEAR_ID in frame.columns:
+            members = f"'id', {CLEAR_ID}, 'key', {values['key']}, 'tag', {values['tag']}"
+            row_id = f"to_json(named_struct({members}))"
+        asked = storable(frame).selectExpr(
+            f"{HASH} as hash",
+            f"{IS_HELD if self._holds_keys and IS_HELD in frame.columns else False} as is_held",
+            f"{row_id} as row_id",
+            *(f"{value} as {name}" for name, value in values.items()),
+        )
+        tasks = max(1, min(self._partitions, self._rows.ids // FEWEST_ROWS_A_TASK))
+        if self.finds_removed:
+            parts = self._spark.range(tasks, numPartitions=tasks)
+            known = parts.mapInArrow(partial(_known, self._finder.answers, tasks), "hash binary")
+            present = frame.selectExpr(f"{HASH} as hash").hint("merge")
+            removed = known.join(present, "hash", "anti").withColumn("is_held", F.lit(False))
+            asked = asked.unionByName(removed, allowMissingColumns=True)
+        asked = asked.repartition(tasks, "hash")
+        return asked.dropDuplicates(["hash"]) if self._rows.duplicates else asked
+
+    def _renew(self, frame: DataFrame, condition: str, finder: Finder) -> DataFrame:
+        asked = self.found(frame).selectExpr("*", f"{condition} as asks")
+        self._found = asked.mapInArrow(finder, FOUND).localCheckpoint()
         return self._found
 
-    def _take(self, frame: DataFrame) -> None:
-        finder, is_same = self._finder, frame is self._source
-        if self._found is not None and is_same:
-            frame.count()  # executors may have been lost meanwhile
-            asked = self._found.select("id", "dedup", "rounds")
-            finder = replace(finder, changes=None)
-        else:
-            if self._has_sent and (is_same or not finder.runs_edits):
-                finder = replace(finder, changes=None)
-            asked = self._asked(frame, with_values=finder.changes is not None)
-        found = asked.mapInArrow(finder, FOUND).localCheckpoint()
-        self.counts = self._count(found)
-        self._found, self._source = found, frame
-
-    def _asked(self, frame: DataFrame, with_values: bool) -> DataFrame:
-        columns = [f"{ID} as id", f"{ID} as dedup", f"{int(self._has_sent)} as rounds"]
-        if with_values:
-            columns += [f"{value} as {name}" for name, value in job_values(frame).items()]
-        tasks = max(1, min(self._partitions, self._rows.ids // FEWEST_ROWS_A_TASK))
-        asked = storable(frame).selectExpr(*columns).repartition(tasks, "id")
-        return asked.dropDuplicates(["id"]) if self._rows.duplicates else asked
-
     def _count(self, found: DataFrame) -> Counts:
-        counts, refused = Counts(), []
-        kinds = found.groupBy("step", "state", "has_result", F.col("job").isNotNull())
-        counted = kinds.agg(F.count("*"), F.sum(F.size("outdated"))).collect()
-        for step, state, has_result, has_job, rows, outdated in counted:
-            if step in (CHANGED, BLOCKED):
-                refused.append((step, rows))
-            elif step in SENDING:
+        sums = {
+            "live": "array_size(live_jobs)",
+            "outdated": f"if({self._reserves}, array_size(outdated_jobs), 0)",
+            "dead_letters": "int(state = 'failed' and array_contains(live_jobs, job_id))",
+            "left": "int(values is not null and state <> 'failed'"
+            " and array_contains(live_jobs, job_id))",
+            "unusable": "int(is_unusable)",
+            "misfits": f"int(is_unusable and startswith(error, '{MISFIT}'))",
+            "to_reserve": f"int({self._reserves})",
+        }
+        kinds = (
+            f"if({self._sends} or step = '{CHANGED}', step, null)",
+            self._state,
+            "values is null",
+        )
+        groups = found.groupBy(*map(F.expr, kinds))
+        counts = Counts()
+        for step, state, has_left, rows, *totals in groups.agg(
+            F.count("*"), *(F.expr(f"sum({each})") for each in sums.values())
+        ).collect():
+            if step in self.steps or (step and self.steps == SENDING):
                 counts.sending[step] += rows
             else:
-                counts.states[_name(state)] += rows
-                counts.unusable += rows * (state in (EMPTY, MISFIT))
-            counts.dead_letters += rows * (state == DEAD_LETTER)
-            counts.misfits += rows * (state == MISFIT)
-            counts.outdated += outdated
-            counts.without_result += rows * (state == "completed" and not has_result)
-            counts.id_updates += rows * (step == RENEW or (step in SENDING and has_job))
-        for step, rows in refused:
-            [row] = found.where(F.col("step") == step).orderBy("job").take(1)
-            raise ValueError(_refusal(self._finder.jobs.queue, row.asDict(), rows))
+                (counts.removals if has_left else counts.states)[state] += rows
+            for name, total in zip(sums, totals, strict=True):
+                setattr(counts, name, getattr(counts, name) + (total or 0))
         return counts
 
-    def _send(self, enqueue: Callable[[DataFrame], object], frame: DataFrame) -> bool:
-        """False if the database refused a row, which is now set aside. Nothing was sent then."""
-        if frame is not self._source:
-            self._take(frame)
-        counts, is_sent = self.counts, F.col("step").isin(*SENDING)
-        if not counts.sending.total():
+    def _send(
+        self,
+        enqueue: Callable[[DataFrame], object],
+        remove: Callable[[DataFrame], object],
+        frame: DataFrame,
+    ) -> bool:
+        """False if the database refused a row, which is now set aside. No row was sent then."""
+        if self._found is None and FAULT not in frame.columns:  # a new queue: all rows ask
+            found = self.found(frame, reserves=True)
+        else:
+            found = self._renew(frame, self._reserves, replace(self._finder, reserves=True))
+        chosen = found.where(f"{self._sends} and dedup_id is not null")
+        # Removals go first, since a new row may take the place of an old one in the receiver.
+        if self.counts.sending[REMOVED]:
+            remove(chosen.where("values is null").select("dedup_id", "row_id"))
+        if self.counts.sending.total() == self.counts.sending[REMOVED]:
             return True
-        sent = storable(frame).withColumn(DEDUP, F.col(ID))
-        is_all_new = counts.sending[NEW] == self._rows.ids and not self._has_sent
-        if not is_all_new:
-            chosen = self.found(frame).where(is_sent).selectExpr(f"id as {ID}", f"dedup as {DEDUP}")
-            # A broadcast would pass through the driver.
-            sent = frame.join(chosen.hint("merge"), ID)
-        if KEY not in frame.columns and (self._rows.set_aside or not is_all_new):
-            sent = sent.sort(POSITION)
+        # A broadcast would pass through the driver.
+        sent = frame.join(chosen.selectExpr(f"hash as {HASH}", "dedup_id").hint("merge"), HASH)
         try:
-            enqueue(sent)
+            enqueue(sent if KEY in frame.columns else sent.sort(POSITION))
         except psycopg.Error as error:
             if (refused := refused_row(error)) is None:
                 raise
-            self._rows.refuse(sent.where(F.col(DEDUP) == refused.dedup_id), refused.refusal)
+            self._rows.refuse(sent.where(F.col("dedup_id") == refused.dedup_id), refused.refusal)
             return False
         return True
 
+    def _on_jobs(
+        self, column: str, jobs: int, act: Callable[[Answers, Connection, list[int]], int]
+    ) -> int:
+        def run(frame: DataFrame) -> int:
+            found = self.found(frame)
+            rows = found.where(self._reserves) if column == "outdated_jobs" else found
+            # Neighbours share a span, which is then rewritten once.
+            ids = rows.select(F.explode(column).alias("id")).coalesce(1).sortWithinPartitions("id")
+            done = ids.mapInArrow(partial(_each_batch, self._finder.answers, act), "n long")
+            return sum(row.n for row in done.collect())
 
-def _name(state: str | None) -> str:
-    return "failed" if state in FAILED else state or "gone"
+        return self._rows.use(run) if jobs else 0
 
 
-def _update_jobs(jobs: KnownJobs, batches: Iterator[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
-    """Each call commits alone, so that the ids are locked in one order."""
+def _take_up(answers: Answers, connection: Connection, job_ids: list[int]) -> int:
+    with connection.transaction():
+        return scope.take_up(connection, answers.queue, job_ids, answers.tag)
+
+
+def _each_batch(
+    answers: Answers,
+    act: Callable[[Answers, Connection, list[int]], int],
+    batches: Iterator[pa.RecordBatch],
+) -> Iterator[pa.RecordBatch]:
     import pyarrow as pa
 
-    with refusals(), jobs.target.connect() as connection:
+    with refusals(), answers.target.connect() as connection:
         for batch in batches:
-            rows = batch.to_pylist()
-            sent = [row for row in rows if row["step"] in SENDING and row["job"]]
-            with connection.transaction():
-                jobs.forget(connection, [r["dedup"] for r in sent], [r["job"] for r in sent])
-            with connection.transaction():
-                jobs.renew(connection, [row["dedup"] for row in rows if row["step"] == RENEW])
-            skipped = sum(jobs.skip(connection, job) for row in rows for job in row["outdated"])
-            yield pa.record_batch([[skipped]], names=["n"])
+            yield pa.record_batch([[act(answers, connection, batch["id"].to_pylist())]], ["n"])
 
 
-def _refusal(queue: str, row: dict[str, object], rows: int) -> str:
-    others = f", like {rows - 1:,} more" if rows > 1 else ""
-    correction = f"`pgbaton job retry {row['job']} --new-payload JSON`"
-    found = (
-        f'queue "{queue}" knows the id {quoted(row["id"])} with other values{others}. It differs'
-        f" in {row['error']}; see `pgbaton job show {row['job']}`."
-    )
-    if row["step"] == BLOCKED:
-        return (
-            f"{found} That job has failed and holds up its key, so the edited row could not run."
-            f" To run it in the job's place, first run {correction}. To run it after the other rows"
-            f" of its key, run `pgbaton job skip {row['job']}`"
-        )
-    return (
-        f'{found} Pass on_changed_row="sync" if the handler has effects, as on a CRM, and must see'
-        ' each change; "rerun" if it only computes an answer, as a model does, so that a value that'
-        ' returns is not paid for again; or "keep" to keep the first values and their answer. A new'
-        " column that the handler does not need can stay out of payload. To correct a row that"
-        f" failed, first run {correction}"
-    )
+def _known(
+    answers: Answers, parts: int, batches: Iterator[pa.RecordBatch]
+) -> Iterator[pa.RecordBatch]:
+    """The hashes of the known rows, in the parts whose numbers it gets."""
+    import pyarrow as pa
+
+    bounds = [(n * 2**16 // parts).to_bytes(2) for n in range(parts)] + [b"\xff" * 33]
+    with refusals(), answers.target.connect() as connection:
+        for n in (n for batch in batches for n in batch["id"].to_pylist()):
+            for page in answers.known(connection, bounds[n], bounds[n + 1]):
+                yield pa.record_batch([pa.array(page, pa.binary())], ["hash"])

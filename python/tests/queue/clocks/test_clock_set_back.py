@@ -43,6 +43,8 @@ KEPT_FOR_LONGER = {
     ("job_history", "finished_at"),
     ("retention_mark", "finished_at"),
     ("dedup", "created_at"),
+    ("answer", "claimed_at"),
+    ("answer", "finished_at"),
     ("lease_failure", "failed_at"),
     ("baton_lock", "expires_at"),
     ("enqueue_run", "begun_at"),

@@ -99,6 +99,13 @@ BACKLOGS = {
     "ends of blocks": (BLOCKS % "null", "pgbaton.key_block where ended_at is null"),
     "blocks of long ago": (BLOCKS % OLD, "pgbaton.key_block"),
     "dedup ids": (f"insert into pgbaton.dedup select {Q}, n, n, {OLD} {EACH}", "pgbaton.dedup"),
+    "answers": (
+        f"""insert into pgbaton.map_queue values ({Q}, '1', 'h', 'd', '{{}}', '1 day');
+        insert into pgbaton.answer
+        (queue_id, row_hash, ordinal, values_hash, version_tag, finished_at)
+        select {Q}, '', n, '', '', {OLD} {EACH}""",
+        "pgbaton.answer",
+    ),
     "rows staged by Spark": (
         f"""select pgbaton.spark_begin('run', {N});
         select pgbaton.spark_stage('run', gen_random_uuid(), n - 1, 0, 'q', array[to_jsonb(n)])

@@ -1,0 +1,101 @@
+"""Compares a call with the queue's last one: its handler, and how new its input is."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, timedelta
+from typing import Any, Literal, NamedTuple
+
+from pgbaton._util.text import printable, quoted
+from pgbaton.spark._map import scope
+from pgbaton.spark._map.answers import Connection
+from pgbaton.spark._map.fingerprint import Fingerprint
+
+EPOCH, MICROSECOND = datetime(1970, 1, 1, tzinfo=UTC), timedelta(microseconds=1)
+BEGIN = "select * from pgbaton.spark_begin_map(%s, %s, %s, %s, %s, %s, %s, %s, %s, %s)"
+
+
+class Snapshot(NamedTuple):
+    """The argument as_of."""
+
+    number: int
+    is_time: bool
+
+    @classmethod
+    def of(cls, as_of: datetime | date | int) -> Snapshot:
+        """A date, and a time without a zone, are in UTC."""
+        match as_of:
+            case datetime():
+                return cls((as_of.replace(tzinfo=as_of.tzinfo or UTC) - EPOCH) // MICROSECOND, True)
+            case date():
+                return cls.of(datetime.combine(as_of, datetime.min.time()))
+            case int() if not isinstance(as_of, bool) and abs(as_of) < 2**63:
+                return cls(as_of, False)
+        raise TypeError(f"as_of is {quoted(as_of)}: pass a datetime, a date or an integer")
+
+    def __str__(self) -> str:
+        return str(EPOCH + self.number * MICROSECOND if self.is_time else self.number)
+
+
+def version_text(version: str | int | None) -> str | None:
+    if isinstance(version, bool) or not isinstance(version, str | int | None) or version == "":
+        raise TypeError(f'version is {quoted(version)}: pass a text such as "2", or an integer')
+    return None if version is None else str(version)
+
+
+@dataclass
+class Call:
+    """What a queue remembers of a call."""
+
+    queue: str
+    handler: Fingerprint
+    given_version: str | None
+    snapshot: Snapshot | None = None
+    map_paths: Sequence[str] = ()
+    version: str = ""
+    """The one that applies."""
+    change: Literal["code", "name"] | None = None
+    """How the handler differs from the one that gave the answers, if no version was given."""
+    newer: Snapshot | None = None
+    """The queue's snapshot, if the call's is older."""
+
+    def __post_init__(self) -> None:
+        self.version = self.given_version or self.handler.digest
+
+    def compare(self, connection: Connection) -> None:
+        """Raises ValueError if as_of cannot be compared."""
+        version, name, digest, number, is_time, has_answers = self._begin(connection, False, None)
+        is_same_name = name == self.handler.name
+        if self.given_version is None:
+            if has_answers or is_same_name or digest == self.handler.digest:
+                self.version = version
+            if has_answers and digest != self.handler.digest:
+                self.change = "code" if is_same_name else "name"
+        if number is None:
+            return
+        last = Snapshot(number, is_time)
+        if self.snapshot is None or self.snapshot.is_time != is_time:
+            raise ValueError(
+                f'queue "{self.queue}" has seen the snapshot as_of={last}: pass as_of,'
+                f" {'a date or a time' if is_time else 'an integer'}, to say whether yours is older"
+            )
+        self.newer = last if last > self.snapshot else None
+
+    def accept(self, connection: Connection, retention: timedelta | None) -> None:
+        self._begin(connection, True, retention)
+
+    def refusal(self) -> ValueError:
+        """For a call whose handler has changed."""
+        what = "has changed since it gave" if self.change == "code" else "did not give"
+        return ValueError(
+            f'the handler {quoted(self.handler.name)} {what} the answers in queue "{self.queue}".'
+            f' To keep them, pass version="{printable(self.version)}". To run all rows again, pass'
+            " any new version. If the handler has another purpose, give it a queue of its own"
+        )
+
+    def _begin(self, connection: Connection, is_accepted: bool, retention: timedelta | None) -> Any:
+        given: list[object] = [self.queue, self.version, scope.tag(self.version), *self.handler]
+        given += [list(self.map_paths), is_accepted, retention, *(self.snapshot or (None, None))]
+        [last] = connection.execute(BEGIN, given).fetchall()
+        return last
