@@ -6,7 +6,7 @@ as $$
 declare
     v_names constant text[] := '{payload,singleton_key,priority,job_type,tags,run_at,dedup_id,after,on_failed,'
         'expires_at,expires_in,order_no}';
-    v_columns jsonb := '{}';
+    v_columns jsonb := '{}'::jsonb;
     v_value bytea;
     v_holds_key boolean := false;
 begin
