@@ -34,7 +34,7 @@ class Bill:
             return handler(job)
 
         df = self.spark.range(0, rows, 1, 2)
-        return map_rows(df, self.dsn, "api", paid, id="id", partitions=1, **options)
+        return map_rows(df, self.dsn, "api", paid, id="id", version=1, partitions=1, **options)
 
     def calls(self):
         """Those since the last look."""
@@ -92,9 +92,9 @@ def test_the_cap_is_exact_and_the_call_resumes(bill, caplog, quick_retries, max_
     assert len(bill.calls()) == 55
     assert "stopped at max_calls=55" in caplog.text
 
-    with pytest.raises(ValueError, match=r"2 of this input that earlier.*38 that earlier calls"):
-        bill.map(2, refuse, max_calls=9, **options)
-    with pytest.raises(ValueError, match="960 that this call would send"):
+    with pytest.raises(ValueError, match=r"40 rows would run .* earlier calls left 40"):
+        bill.map(40, refuse, max_calls=9, **options)
+    with pytest.raises(ValueError, match="1,000 rows would run"):
         bill.map(1000, refuse, max_calls=200, **options)
     assert bill.calls() == []
     rows = bill.map(40, lambda job: None, max_calls=40, retry_failed=True, **options)
@@ -114,7 +114,7 @@ def test_a_stall_ends_the_call_and_shows_its_cause(bill, capfd, caplog, monkeypa
     assert "no row has finished for 8 s" in caplog.text
     said = capfd.readouterr().err
     assert "was snoozed: ConnectionError: no credit" in said
-    assert "1 unfinished: ConnectionError: no credit" in said
+    assert re.search(r"\n  1 \w+: ConnectionError: no credit", said)
     assert re.search(r"1 left, 0 retries; [\d.]+ a \w+, about \d+ s to go", said)
     counts = re.findall(r"(\d) completed, (\d) failed, (\d) blocked, (\d) left", said)
     assert {sum(map(int, each)) for each in counts} == {3}
@@ -135,7 +135,7 @@ HOPELESS = {
         pytest.param("misreads", {"rules": {KeyError: lambda _: Retry()}}, marks=pytest.mark.proof),
         pytest.param("misreads", {"key": "id", "tenant": "id"}, marks=pytest.mark.proof),
         pytest.param("retries each", {"max_size": 5}, marks=pytest.mark.proof),
-        pytest.param("forgets to return", {"strict_results": True}, marks=pytest.mark.proof),
+        pytest.param("forgets to return", {"result_schema": "int"}, marks=pytest.mark.proof),
     ],
 )
 @pytest.mark.usefixtures("quick_retries")

@@ -20,7 +20,7 @@ UNREADABLE = (errors.InsufficientPrivilege, NotPermitted)
 
 def list_size(options: Mapping[str, Any]) -> int:
     """The most rows in one call of the handler."""
-    if not any(options.get(name) for name in ("batch", "max_size", "max_wait", "key_batches")):
+    if not any(options.get(name) for name in ("max_size", "max_wait", "key_batches")):
         return 1
     return int(options.get("max_size") or _option(options, "batch_size"))
 
