@@ -17,6 +17,8 @@ begin
             perform pgbaton._unpack(packed[i]);
             if v_names[i] in ('run_at', 'expires_at') then
                 v_value := convert_to(to_jsonb(pgbaton._unpack_times(packed[i])) ->> 0, 'UTF8');
+            elsif v_names[i] = 'after' then
+                v_value := convert_to(to_jsonb((pgbaton._unpack(packed[i]))[1]::bigint[])::text, 'UTF8');
             elsif v_names[i] = 'singleton_key' and queue.policy = 'fifo' and queue.on_exhausted = 'block' then
                 -- If the key itself is bad, so are its other rows.
                 perform pgbaton._check_keys(queue, pgbaton._unpack(packed[i]), 1);
