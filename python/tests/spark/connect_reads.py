@@ -96,7 +96,7 @@ def mapped(spark: SparkSession, dsn: str) -> list[Any]:
     for size, handler in ((1, lambda job: -1), (3, lambda job: 2 * job.payload["id"])):
         df = spark.range(size)
         given = {"id": df["id"], "key": df["id"] % 2, "order_by": df["id"].desc(), "tenant": "id"}
-        given |= {"on_changed_row": "rerun", "strict_results": True, "max_calls": 2}
+        given |= {"on_changed_row": "rerun", "version": 1, "max_calls": 2}
         answered = map_rows(df, dsn, "api", handler, result_schema="int", **given)
     gc.collect()  # the server drops a checkpoint to which the client no longer refers
     return answered.collect()

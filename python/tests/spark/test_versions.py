@@ -79,7 +79,7 @@ def test_an_expired_row_is_not_done(spark, dsn, queues):
 def test_map_rows(spark, dsn):
     df = spark.range(0, 3, 1, 2).selectExpr("2 - id as n", "timestamp_seconds(id) as at")
     given = {"id": ["n", "at"], "key": F.lit("k"), "order_by": F.desc("n"), "tenant": "n"}
-    given |= {"result_schema": "int", "max_attempts": 1, "rate": 100, "partitions": 1}
+    given |= {"result_schema": "int", "max_attempts": 1, "rate": 100, "partitions": 1, "version": 1}
     queue.map_rows(df.where("n = 2"), dsn, "api", lambda job: -1, **given)
     rows = queue.map_rows(df, dsn, "api", lambda job: 4 // job.payload["n"], **given).collect()
     found = [(row.n, row.state, row.result) for row in rows]
@@ -98,7 +98,7 @@ def test_map_rows(spark, dsn):
 def test_map_rows_in_step_and_with_bad_rows(spark, dsn):
     options = {"id": "id", "key": "k", "order_by": "at", "partitions": 1, "result_schema": "long"}
     options |= {"on_changed_row": "sync", "on_bad_rows": "aside"}
-    columns, jobs = ("id", "if(id = 1, string(X'ff'), 'k') as k", "int(null) as at"), []
+    columns, jobs = ("id", "if(id = 1, string(X'ff'), 'k') as k", "id as at"), []
     for plan in "aba":
         df = spark.range(3).selectExpr(*columns, f"if(id = 2, chr(0), '{plan}') as plan")
         rows = queue.map_rows(df, dsn, "api", lambda job: job.id, **options)
