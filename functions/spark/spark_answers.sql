@@ -53,7 +53,7 @@ begin
             message = format(
                 'on_changed_row is %s and version_tag %s', pgbaton._quoted(on_changed_row), pgbaton._quoted(version_tag)
             ),
-            hint = 'Pass "fail", "sync", "rerun" or "keep", and the tag that pgbaton.spark_begin_map() was given.';
+            hint = 'Pass "fail", "sync", "rerun" or "keep", and the tag that spark_begin_map was given.';
     end if;
     select coalesce(pgbaton._add_interval(pgbaton._now(), -coalesce(spark_answers.retention, q.retention)), '-infinity')
     into v_since
@@ -63,7 +63,7 @@ begin
         raise exception using
             errcode = 'invalid_parameter_value',
             message = format('no call of map_rows has begun in queue "%s"', v_queue.name),
-            hint = 'Call pgbaton.spark_begin_map() first.';
+            hint = 'Call spark_begin_map first.';
     end if;
 
     for v_row in

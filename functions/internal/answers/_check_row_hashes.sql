@@ -9,7 +9,7 @@ begin
         raise exception using
             errcode = case when hashes is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
             message = format('%s is not an array of hashes of %s bytes', name, bytes),
-            hint = 'Pass sha256() of the text of each id, and pgbaton.spark_hash_values() of the values.';
+            hint = 'Pass the SHA-256 of the text of each id, and the hashes that spark_hash_values returns.';
     end if;
 end;
 $$;

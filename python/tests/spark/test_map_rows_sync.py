@@ -179,8 +179,8 @@ def test_a_removal_has_the_typed_id_and_leaves_nothing_after_an_erasure(spark, d
     assert log.read_text() == repr([(row, "text", "text")])
     erase = "select pgbaton.erase_row('crm', %s)"
     assert conn.execute(erase, [list(map(str, row.values()))]).fetchall() == [(True,)]
-    left = "select from pgbaton.job union all select from pgbaton.answer"
-    assert conn.execute(left).fetchall() == []
+    assert conn.execute("select from pgbaton.jobs").fetchall() == []
+    assert conn.execute(erase, [list(map(str, row.values()))]).fetchall() == [(False,)]
 
 
 class DriverCrash(Exception):

@@ -100,7 +100,7 @@ BACKLOGS = {
     "blocks of long ago": (BLOCKS % OLD, "pgbaton.key_block"),
     "dedup ids": (f"insert into pgbaton.dedup select {Q}, n, n, {OLD} {EACH}", "pgbaton.dedup"),
     "answers": (
-        f"""insert into pgbaton.map_queue values ({Q}, '1', 'h', 'd', '{{}}', '1 day');
+        f"""select pgbaton.spark_begin_map('q', '1', 't', 'h', 'd', '{{}}', true, '1 day');
         insert into pgbaton.answer
         (queue_id, row_hash, ordinal, values_hash, version_tag, finished_at)
         select {Q}, '', n, '', '', {OLD} {EACH}""",
