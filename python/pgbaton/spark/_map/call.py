@@ -7,7 +7,10 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from typing import Any, Literal, NamedTuple
 
+from psycopg import errors
+
 from pgbaton._util.text import printable, quoted
+from pgbaton.errors import NotPermitted
 from pgbaton.spark._map import scope
 from pgbaton.spark._map.answers import Connection
 from pgbaton.spark._map.fingerprint import Fingerprint
@@ -97,5 +100,8 @@ class Call:
     def _begin(self, connection: Connection, is_accepted: bool, retention: timedelta | None) -> Any:
         given: list[object] = [self.queue, self.version, scope.tag(self.version), *self.handler]
         given += [list(self.map_paths), is_accepted, retention, *(self.snapshot or (None, None))]
-        [last] = connection.execute(BEGIN, given).fetchall()
+        try:
+            [last] = connection.execute(BEGIN, given).fetchall()
+        except errors.InsufficientPrivilege as error:
+            raise NotPermitted(f"{error.diag.message_primary}. {error.diag.message_hint}") from None
         return last

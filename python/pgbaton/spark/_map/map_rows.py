@@ -187,7 +187,7 @@ def map_rows(
     own = fingerprint(handler, settings.get("lifespan"))
     call = Call(queue, own, version_text(version), snapshot, list(map_paths(payload_type)))
 
-    if found := setup.find():
+    if exists := setup.exists():
         with target.connect() as connection:
             call.compare(connection)
     if call.change == "name" or (call.change and not retry_failed):
@@ -195,13 +195,13 @@ def map_rows(
     require_workers(spark)
     tag = scope.tag(call.version)
     answers = Answers(target, queue, tag, on_changed_row, call.map_paths, retention)
-    holds_keys = of_queue.get("on_exhausted", found.on_exhausted if found else None) != "continue"
+    holds_keys = has_key and on_bad_rows == "aside" and setup.holds_keys()
     finder = Finder(answers, kind, check_result, retry_failed)
     survey = Survey(spark, rows, finder, partitions, holds_keys)
-    survey.finds_removed = bool(on_removed and found and not call.newer)
+    survey.finds_removed = bool(on_removed and exists and not call.newer)
     if call.newer:
         survey.steps, survey.unsent = (), "outdated"
-    counts = survey.take(has_queue=bool(found))
+    counts = survey.take(has_queue=exists)
     if call.change and not counts.dead_letters + counts.unusable:
         raise call.refusal()
 
@@ -219,14 +219,14 @@ def map_rows(
     check_removals(queue, counts.sending[REMOVED], known, rows.ids, max_removed)
     backlog = Backlog(answers, settings.get("horizon", timedelta(hours=1)))
     has_others = False
-    if found and (counts.live or counts.sending.total()):
+    if exists and (counts.live or counts.sending.total()):
         if has_key and on_removed is None:
             backlog.refuse_removals()
         has_others = backlog.set_others_aside(counts)
         survey.take_up()
     if max_calls is not None:
         backlog.check_cap(counts, retry_failed, max_calls, list_size(settings))
-    with setup.applied(exists=bool(found)) as connection:
+    with setup.applied(exists) as connection:
         call.accept(connection, retention)
     if call.change:
         messages.say("the handler has changed, which counts as a correction: its answers stay")

@@ -64,15 +64,14 @@ class QueueSetup:
     retention: timedelta | None = None
     """That of the answers, which no job may outlast."""
 
-    def find(self) -> QueueInfo | None:
-        """Raises if the queue's policy does not suit the call, or the role may not see it."""
+    def exists(self) -> bool:
+        """Raises if the queue's policy does not suit the call."""
         try:
             with self.target.connect() as connection:
                 found = connection.execute("select pgbaton.requires_key(%s)", [self.queue])
                 [(is_fifo,)] = found.fetchall()
-                queue = self._info(connection)
         except UnknownQueue:
-            return None
+            return False
         if is_fifo and not self.has_key:
             raise KeyRequired(
                 f'queue "{self.queue}" is a FIFO queue: pass key, the column to keep in order'
@@ -82,7 +81,15 @@ class QueueSetup:
                 f'queue "{self.queue}" is not a FIFO queue, so it would not keep the order of a'
                 " key: use another queue, or call set_fifo_mode"
             )
-        return queue
+        return True
+
+    def holds_keys(self) -> bool:
+        """Whether a failed row holds up its key. True if only an operator could tell."""
+        on_exhausted = self.settings.get("on_exhausted")
+        with suppress(errors.InsufficientPrivilege), self.target.connect() as connection:
+            for queue in self._own(Client(connection=connection)):
+                on_exhausted = on_exhausted or queue.on_exhausted
+        return on_exhausted != "continue"
 
     @contextmanager
     def applied(self, exists: bool) -> Iterator[Connection]:
@@ -100,7 +107,9 @@ class QueueSetup:
                 client.create_queue(self.queue, policy, **given)
             elif settings:
                 client.update_queue(self.queue, **settings)
-            if self.retention is not None and self.retention < self._info(connection).retention:
+            if self.retention is not None and any(
+                self.retention < q.retention for q in self._own(client)
+            ):
                 client.update_queue(self.queue, retention=self.retention)
             if self.limits:
                 client.set_queue_limits(self.queue, **self.limits)
@@ -114,15 +123,8 @@ class QueueSetup:
             chosen: Any = {"tags": [tag], "extra_attempts": 1 + has_lists}
             return Client(connection=connection).retry_jobs(self.queue, chosen)
 
-    def _info(self, connection: Connection) -> QueueInfo:
-        with suppress(errors.InsufficientPrivilege):
-            for queue in Client(connection=connection).list_queues():
-                if queue.queue == self.queue:
-                    return queue
-        raise NotPermitted(
-            f'this role may not read the answers of queue "{self.queue}": grant it pgbaton_monitor'
-            " for that queue"
-        )
+    def _own(self, client: Client) -> list[QueueInfo]:
+        return [queue for queue in client.list_queues() if queue.queue == self.queue]
 
     @contextmanager
     def _operator(self, action: str, advice: str = "") -> Iterator[Connection]:
