@@ -14,6 +14,7 @@ from pgbaton import Fail
 from pgbaton.spark import map_rows
 from pgbaton.spark._map.strict_results import MISSING, fault_of
 from pgbaton.spark._typed import data_type, value_or_misfit
+from pgbaton.spark._work.values.worker import LEFT_OUT
 from pgbaton.testing import advance_clock
 
 DAY = timedelta(days=1)
@@ -90,8 +91,8 @@ def test_missing_and_odd_answers_are_errors_of_their_rows(spark, dsn):
         ' It was {"stars":"N/A"}'
     )
     found = [(r.state, r.result, r.error and r.error.replace('": ', '":')) for r in rows]
-    bad = [("failed", None, MISSING), ("failed", None, misfit)]
-    assert found == [("completed", (4,), None), *bad, *bad]
+    bad = [("failed", None, error) for error in (MISSING, misfit, LEFT_OUT, misfit)]
+    assert found == [("completed", (4,), None), *bad]
     lenient = call(spark.range(3), handler=stars, strict_results=False)
     assert [row.state for row in lenient.collect()] == ["completed", "completed", "failed"]
 

@@ -18,7 +18,7 @@ from pgbaton.spark._field_names import by_field
 from pgbaton.spark._remaining import excerpt
 from pgbaton.spark._work.values.payloads import Mismatch, typed
 
-MISSING = "the handler gave no result: it returned None, or left the row out of its list"
+MISSING = "the handler gave no result: it returned None"
 ALL_NULL = "the handler gave no result: all of its fields are null"
 MISFIT = "the result does not fit result_schema"
 MISSPELT = 0.7
