@@ -16,15 +16,16 @@ begin
             v_text := v_text || ' ' || jsonb_path_query_array(payload, v_path)::text;
         end if;
     end loop;
-    if v_text ~ '\.\d*0([],}]|$)' then
+    if v_text ~ '[.][0-9]*0([],}]|$)' then
         -- Without the escaped quotes, every other part lies outside strings.
         select string_agg(
             case when p.n % 2 = 0 then p.part else regexp_replace(
-                regexp_replace(p.part, '\.0+\M', '', 'g'), '(\.\d*[1-9])0+\M', '\1', 'g'
+                regexp_replace(p.part, E'[.]0+\\M', '', 'g'), E'([.][0-9]*[1-9])0+\\M', E'\\1', 'g'
             ) end, '"' order by p.n
         ) into v_text
-        from string_to_table(replace(replace(v_text, '\\', chr(1)), '\"', chr(2)), '"') with ordinality as p (part, n);
-        v_text := replace(replace(v_text, chr(1), '\\'), chr(2), '\"');
+        from string_to_table(replace(replace(v_text, E'\\\\', chr(1)), E'\\"', chr(2)), '"')
+            with ordinality as p (part, n);
+        v_text := replace(replace(v_text, chr(1), E'\\\\'), chr(2), E'\\"');
     end if;
     return sha256(convert_to(v_text, 'UTF8'))
         || coalesce(substr(sha256(convert_to(singleton_key, 'UTF8')), 1, 8), int8send(0))
