@@ -9,7 +9,7 @@ import pytest
 
 PROGRAM = """
 import argparse, dataclasses, enum, functools, json, re, string, threading
-import pydantic
+import numpy, pandas, pydantic
 import prompts
 from pgbaton import Fail
 
@@ -26,7 +26,8 @@ class Mood(enum.Enum):
     CALM = "calm"
 
 class Rating(pydantic.BaseModel):
-    stars: int
+    "How good it is."
+    stars: int = pydantic.Field(description="one to five")
 
 @dataclasses.dataclass(slots=True)
 class Config:
@@ -42,6 +43,13 @@ config = Config(300)
 def clean(text, width=400):
     return clean(text[1:]) if text.startswith(" ") else text.lower()[:width]
 
+EXAMPLES = pandas.DataFrame({'text': ['superb']}), numpy.array([600])
+
+def model_of(options):
+    from late import TONE
+    import not_on_the_driver
+    return options.model, TONE, EXAMPLES
+
 def connect():
     yield "east"
 
@@ -52,13 +60,19 @@ def make(suffix):
         with LOCK:
             found = [word.title() for word in WORDS if word in {"a", "b", "c"}]
         given = PROMPT, OPTIONS, PATTERN, FORM, Mood.CALM, Rating, config, prompts.SYSTEM
-        return json.dumps([text, found, given, suffix, limit, args.model])
+        return json.dumps([text, found, given, suffix, limit, model_of(args)])
     return ask
 
 handler = functools.partial(make("!"), limit=500)
 """
 PROMPTS = 'SYSTEM = "be brief"\nOTHER = "not used"'
+LATE = 'TONE = "friendly"\nraise RuntimeError("only for executors")'
 CHANGES = [
+    ("How good", "How bad"),
+    ("one to five", "one to ten"),
+    ("superb", "awful"),
+    ("600", "601"),
+    ("friendly", "formal"),
     ("rate it", "judge it"),
     ('"poor"', '"weak"'),
     ("0.5", "0.7"),
@@ -80,7 +94,7 @@ CHANGES = [
     ("be brief", "be kind"),
 ]
 NO_CHANGES = [
-    ("import pydantic", "\n# a comment\n\nimport pydantic"),
+    ("import prompts", "\n# a comment\n\nimport prompts"),
     ("def ask(job, limit):", 'def ask(job, limit):\n        """Asks."""'),
     ("if not text: ", "if not text:\n            "),
     ("found", "matches"),
@@ -105,11 +119,12 @@ PRINTER = """
 def fingerprints(root, edits, hash_seed):
     folders = []
     for number, (old, new) in enumerate(edits):
-        assert old in PROGRAM + PROMPTS
+        assert old in PROGRAM + PROMPTS + LATE
         folders.append(folder := root / str(number))
         folder.mkdir()
         (folder / "program.py").write_text(PROGRAM.replace(old, new))
         (folder / "prompts.py").write_text(PROMPTS.replace(old, new))
+        (folder / "late.py").write_text(LATE.replace(old, new))
     printed = subprocess.check_output(
         [sys.executable, "-c", textwrap.dedent(PRINTER), *folders],
         env=os.environ | {"PYTHONHASHSEED": str(hash_seed)},

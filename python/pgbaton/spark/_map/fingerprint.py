@@ -12,12 +12,14 @@ import re
 import sys
 from annotationlib import Format, get_annotations
 from argparse import Namespace
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import date, time, timedelta
 from enum import Enum
 from functools import partial
 from hashlib import sha256
+from importlib.machinery import SourceFileLoader
+from importlib.util import find_spec, resolve_name
 from numbers import Number
 from pathlib import Path, PurePath
 from string import Template
@@ -29,8 +31,9 @@ from types import (
     ModuleType,
     SimpleNamespace,
 )
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 from uuid import UUID
+from zipimport import zipimporter
 
 SCALARS = (str, bytes, Number, date, time, timedelta, UUID, PurePath, range, slice, Enum)
 PADDING = ("NOP", "EXTENDED_ARG")
@@ -48,41 +51,46 @@ def fingerprint(handler: Callable[..., Any], *others: Callable[..., Any] | None)
         function = function.func
     if not hasattr(function, "__qualname__"):
         function = type(function)
-    described = _Describer(function.__module__ or "").describe([handler, *others])
+    package = (function.__module__ or "").partition(".")[0]
+    # A module may be passed to a function that reads it, so the names of all functions count.
+    names: set[str] = set()
+    known = None
+    while known != len(names):
+        known, described = len(names), _Describer(package, names).describe([handler, *others])
     return Fingerprint(function.__qualname__, sha256(ascii(described).encode()).hexdigest()[:12])
 
 
 class _Describer:
     """Turns values into nested lists of text."""
 
-    def __init__(self, module: str) -> None:
-        self._package = module.partition(".")[0]
+    def __init__(self, package: str, names: set[str]) -> None:
+        self._package = package
+        self._names = names
+        """Those that the code mentions. Of a module or a namespace, only these count."""
         self._seen: dict[int, tuple[int, object]] = {}
 
-    def describe(self, value: Any, names: Collection[str] = ()) -> object:
-        """Of a module or a namespace, only the attributes with these names count."""
+    def describe(self, value: Any) -> object:
         if value is None or isinstance(value, SCALARS):
             return repr(value)
         if isinstance(value, tuple):
-            return [self.describe(each, names) for each in value]
+            return [self.describe(each) for each in value]
         if isinstance(value, set | frozenset):
-            return sorted(ascii(_Describer(self._package).describe(each)) for each in value)
+            return sorted(ascii(_Describer(self._package, self._names).describe(v)) for v in value)
         if isinstance(value, ModuleType) and not self._is_own(value.__name__):
             return value.__name__
-        if isinstance(value, ModuleType | Namespace | SimpleNamespace):
-            used = {name: each for name, each in vars(value).items() if name in names}
-            return self._members(used, set(names) - used.keys())
         if id(value) in self._seen:
             return self._seen[id(value)][0]
         self._seen[id(value)] = len(self._seen), value
-        return self._parts(value, names)
+        return self._parts(value)
 
-    def _parts(self, value: Any, names: Collection[str]) -> object:
+    def _parts(self, value: Any) -> object:
         match value:
             case list():
-                return self.describe(tuple(value), names)
+                return self.describe(tuple(value))
             case dict():
-                return self._members(value, names)
+                return self._members(value)
+            case ModuleType() | Namespace() | SimpleNamespace():
+                return self._members({n: v for n, v in vars(value).items() if n in self._names})
             case CodeType():
                 return list(self._instructions(value))
             case FunctionType() if self._is_own(value.__globals__.get("__name__", "")):
@@ -103,18 +111,20 @@ class _Describer:
                 return self._class(value) if self._is_own(value.__module__) else value.__qualname__
         if self._is_own(type(value).__module__):
             return self.describe((type(value), object.__getstate__(value)))
+        if (data := _data_of(value)) is not None:
+            return self.describe(data)
         # A library's function or object, which may decorate one of the program's.
         name = value.__name__ if isinstance(value, FunctionType | BuiltinFunctionType) else None
         wrapped = getattr(value, "__dict__", {}).get("__wrapped__")
         return [type(value).__qualname__, name, self.describe(wrapped)]
 
-    def _members(self, members: dict[Any, Any], names: Collection[str] = ()) -> object:
+    def _members(self, members: dict[Any, Any]) -> object:
         by_key = {ascii(self.describe(key)): each for key, each in members.items()}
-        return [(key, self.describe(by_key[key], names)) for key in sorted(by_key)]
+        return [(key, self.describe(by_key[key])) for key in sorted(by_key)]
 
     def _function(self, function: FunctionType) -> object:
         code = function.__code__
-        names = {name for each in _nested(code) for name in each.co_names}
+        self._names.update(name for each in _nested(code) for name in each.co_names)
         used = {
             step.argval: function.__globals__[step.argval]
             for each in _nested(code)
@@ -124,7 +134,22 @@ class _Describer:
         for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
             with suppress(ValueError):  # not assigned yet
                 used[name] = cell.cell_contents
-        return self.describe((code, used, function.__defaults__, function.__kwdefaults__), names)
+        used |= {f"import {name}": source for name, source in self._imported(function)}
+        return self.describe((code, used, function.__defaults__, function.__kwdefaults__))
+
+    def _imported(self, function: FunctionType) -> Iterator[tuple[str, CodeType | None]]:
+        """The program's modules that it imports itself. They may not run on the driver."""
+        for code in _nested(function.__code__):
+            steps = [step for step in dis.get_instructions(code) if step.opname not in PADDING]
+            for level, _, step in zip(steps, steps[1:], steps[2:], strict=False):
+                if step.opname != "IMPORT_NAME":
+                    continue
+                with suppress(ImportError):
+                    package = function.__globals__.get("__package__")
+                    name = resolve_name("." * level.argval + step.argval, package)
+                    spec: Any = self._is_own(name.partition(".")[0]) and find_spec(name)
+                    if spec and isinstance(spec.loader, SourceFileLoader | zipimporter):
+                        yield name, spec.loader.get_code(name)
 
     def _instructions(self, code: CodeType) -> Iterator[object]:
         steps = list(dis.get_instructions(code))
@@ -146,6 +171,8 @@ class _Describer:
             for name, each in vars(kind).items()
             if not name.startswith("__") or name in ("__init__", "__call__")
         }
+        with suppress(Exception):  # a model sees all of a pydantic schema, also its docstrings
+            members["schema"] = cast(Any, kind).model_json_schema()
         return self.describe((kind.__bases__, members, get_annotations(kind, format=Format.STRING)))
 
     def _is_own(self, module: str) -> bool:
@@ -153,9 +180,23 @@ class _Describer:
         package = module.partition(".")[0]
         if package in ("pgbaton", "pyspark", *sys.stdlib_module_names):
             return False
-        folders = Path(getattr(sys.modules.get(module), "__file__", None) or "").parts
+        loaded = sys.modules.get(module)
+        spec = getattr(loaded, "__spec__", None) if loaded or not package else find_spec(package)
+        folders = Path(getattr(spec, "origin", None) or "").parts
         is_installed = "site-packages" in folders or "dist-packages" in folders
         return package == self._package or not is_installed
+
+
+def _data_of(value: Any) -> object:
+    """The contents of a broadcast variable, an array or a pandas table; None for anything else."""
+    match type(value).__module__.partition(".")[0], type(value).__name__:
+        case "pyspark", "Broadcast":
+            return (value.value,)
+        case "numpy", "ndarray":
+            return value.tolist() if value.dtype.hasobject else sha256(value.tobytes()).digest()
+        case "pandas", "DataFrame" | "Series":
+            return sha256(value.to_csv().encode(errors="replace")).digest()
+    return None
 
 
 def _nested(code: CodeType) -> Iterator[CodeType]:
