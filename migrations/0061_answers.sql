@@ -8,7 +8,10 @@ create table pgbaton.map_queue (
     map_paths jsonpath[] not null,
     retention interval,
     as_of bigint,
-    is_as_of_time boolean
+    is_as_of_time boolean,
+    versions jsonb not null default '{}',
+    has_retried boolean not null default false,
+    keeps_ids boolean not null default false
 );
 
 create sequence pgbaton.map_queue_seq as bigint;

@@ -1,10 +1,11 @@
 -- Permanently erases what a queue of map_rows has of one row: its answers, its jobs and its stored id. Returns whether
--- the queue knew the row. A later call that is given the row runs it again, and on_removed is not called for it. In
--- a queue that map_rows last used in 0.8.0, it reads all dedup ids.
+-- the queue knew the row. A later call that is given the row runs it again. In a queue that map_rows last used in
+-- 0.8.0, it reads all dedup ids.
 -- row_id: the text of each id column, in the order of the call's id. A timestamp is its microseconds since 1970, and
 -- bytes are upper-case hexadecimal.
--- Raises PB001, PB003 (a job of the row has not finished), 22004 or 2202E.
-create or replace function pgbaton.erase_row(queue text, row_id text[])
+-- force: also erases a row that on_removed has not removed yet, and then never will.
+-- Raises PB001, PB003 (a job of the row has not finished, or the row is not removed), 22004 or 2202E.
+create or replace function pgbaton.erase_row(queue text, row_id text[], force boolean default false)
 returns boolean
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
@@ -18,6 +19,7 @@ declare
     v_text text;
     v_hashes bytea[];
     v_job_ids bigint[];
+    v_is_mirrored boolean;
 begin
     perform pgbaton._require_action(v_queue, 'operate'), pgbaton._check_flat('row_id', array_ndims(row_id));
     if (cardinality(row_id) > 0 and array_position(row_id, null) is null) is not true then
@@ -32,9 +34,16 @@ begin
     if not starts_with(v_text, 'sha256:') then
         v_hashes := v_hashes || sha256(convert_to(v_text, 'UTF8'));
     end if;
-    select array_agg(coalesce(a.job_id, pgbaton._live_job_of(a))) into v_job_ids
+    select array_agg(coalesce(a.job_id, pgbaton._live_job_of(a))), bool_or(a.row_id is not null)
+    into v_job_ids, v_is_mirrored
     from pgbaton.answer as a
     where a.queue_id = v_queue.id and a.row_hash = any (v_hashes);
+    if v_is_mirrored and force is not true then
+        raise exception using
+            errcode = 'PB003',
+            message = format('the receiver of queue "%s" still has this row, and would keep it', v_queue.name),
+            hint = 'First call map_rows without the row, so that on_removed runs. Or pass force => true.';
+    end if;
     if not exists (select from pgbaton.map_queue as q where q.queue_id = v_queue.id) then
         with removed as (
             delete from pgbaton.dedup as d
@@ -43,6 +52,10 @@ begin
         )
         select array_agg(r.job_id) into v_job_ids from removed as r;
     end if;
+    -- map_rows skips the dead letter of an edited row, which logs its key.
+    update pgbaton.audit as a set singleton_key = null
+    where a.queue = v_queue.name and a.action = 'skip_job' and a.reason = 'its row has changed'
+        and (a.job_id = any (v_job_ids) or a.singleton_key = any (row_id));
     if v_job_ids is null then
         return false;
     end if;

@@ -12,7 +12,8 @@
 -- row_hashes: SHA-256 of the text of each row's id.
 -- value_hashes: those of spark_hash_values; null if the rows have left the table.
 -- retention: judges by this period instead of the stored one.
--- reserves: gives each row that asks for a job the dedup_id under which to enqueue it, the same in each call.
+-- reserves: gives each row that asks for a job the dedup_id under which to enqueue it, the same in each call. It
+-- also cancels the removal of a row that is back, which then needs no job if that removal never ran.
 -- row_ids: with reserves, each row's id, key and tenant, to keep for its removal.
 -- rejected_jobs: for each row, null or a job whose result is to be replaced.
 -- Raises PB001, PB009, 22004, 22023, 2202E or 42501.
@@ -37,6 +38,7 @@ declare
         when reserves then pgbaton._lock_queue_shared(queue) else pgbaton._require_queue(queue)
     end;
     v_since timestamptz;
+    v_keeps_ids boolean;
     v_row record;
     v_next pgbaton.row_step;
 begin
@@ -55,8 +57,10 @@ begin
             ),
             hint = 'Pass "fail", "sync", "rerun" or "keep", and the tag that spark_begin_map was given.';
     end if;
-    select coalesce(pgbaton._add_interval(pgbaton._now(), -coalesce(spark_answers.retention, q.retention)), '-infinity')
-    into v_since
+    select
+        coalesce(pgbaton._add_interval(pgbaton._now(), -coalesce(spark_answers.retention, q.retention)), '-infinity'),
+        q.keeps_ids
+    into v_since, v_keeps_ids
     from pgbaton.map_queue as q
     where q.queue_id = v_queue.id;
     if reserves and not found then
@@ -64,6 +68,9 @@ begin
             errcode = 'invalid_parameter_value',
             message = format('no call of map_rows has begun in queue "%s"', v_queue.name),
             hint = 'Call spark_begin_map first.';
+    end if;
+    if reserves and v_keeps_ids and value_hashes is not null then
+        perform pgbaton._cancel_removals(v_queue.id, row_hashes);
     end if;
 
     for v_row in

@@ -6,15 +6,18 @@
 -- is_accepted: the call has passed its checks, so the queue remembers it instead of the last one.
 -- retention: sets how long answers are kept, and needs pgbaton_operator.
 -- as_of, is_as_of_time: the call's snapshot, which is remembered unless a newer one is.
+-- retries, has_removals: whether the call passes retry_failed and on_removed.
+-- own_version is the version that this handler had, if another has come since.
 -- Raises PB001, PB009, 22004, 22023 or 42501.
 create or replace function pgbaton.spark_begin_map(
     queue text, version text, version_tag text, handler_name text, handler_digest text,
     map_paths jsonpath[] default '{}', is_accepted boolean default false, retention interval default null,
-    as_of bigint default null, is_as_of_time boolean default null
+    as_of bigint default null, is_as_of_time boolean default null, retries boolean default false,
+    has_removals boolean default false
 )
 returns table (
     last_version text, last_name text, last_digest text, last_as_of bigint, is_last_as_of_time boolean,
-    has_answers boolean
+    has_answers boolean, own_version text, has_retried boolean, keeps_ids boolean
 )
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
@@ -61,7 +64,9 @@ begin
             handler_digest = spark_begin_map.handler_digest, map_paths = spark_begin_map.map_paths,
             retention = coalesce(spark_begin_map.retention, q.retention),
             as_of = greatest(q.as_of, spark_begin_map.as_of),
-            is_as_of_time = coalesce(q.is_as_of_time, spark_begin_map.is_as_of_time)
+            is_as_of_time = coalesce(q.is_as_of_time, spark_begin_map.is_as_of_time),
+            versions = (q.versions || jsonb_build_object(q.handler_digest, q.version)) - spark_begin_map.handler_digest,
+            has_retried = retries is true, keeps_ids = q.keeps_ids or has_removals is true
         where q.queue_id = v_queue.id;
     end if;
     return query
@@ -69,7 +74,7 @@ begin
         select from pgbaton.answer as a
         where a.queue_id = q.queue_id and a.finished_at is not null and a.values_hash is not null
             and a.state = 'completed'
-    )
+    ), q.versions ->> spark_begin_map.handler_digest, q.has_retried, q.keeps_ids
     from pgbaton.map_queue as q
     where q.queue_id = v_queue.id;
 end;

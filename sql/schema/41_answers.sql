@@ -8,7 +8,10 @@ create table pgbaton.map_queue (
     map_paths jsonpath[] not null,
     retention interval,
     as_of bigint,
-    is_as_of_time boolean
+    is_as_of_time boolean,
+    versions jsonb not null default '{}',
+    has_retried boolean not null default false,
+    keeps_ids boolean not null default false
 );
 comment on table pgbaton.map_queue is 'The queues that map_rows has used, with what its latest call passed.';
 comment on column pgbaton.map_queue.queue_id is 'The queue.';
@@ -19,6 +22,9 @@ comment on column pgbaton.map_queue.map_paths is 'As in spark_hash_values, for p
 comment on column pgbaton.map_queue.retention is 'How long answers are kept; null for no limit.';
 comment on column pgbaton.map_queue.as_of is 'The newest snapshot that a call has named.';
 comment on column pgbaton.map_queue.is_as_of_time is 'Whether as_of counts microseconds since 1970.';
+comment on column pgbaton.map_queue.versions is 'For the digest of each earlier handler, the version that it had last.';
+comment on column pgbaton.map_queue.has_retried is 'Whether the call passed retry_failed.';
+comment on column pgbaton.map_queue.keeps_ids is 'Whether any call has passed on_removed.';
 
 -- A sequence, so that the completions of other queues need no statement to find that they have no answer to write.
 create sequence pgbaton.map_queue_seq as bigint;

@@ -26,6 +26,8 @@ begin
                 v_next.dedup_id := v_answer.dedup_id;
             end if;
             continue;
+        elsif v_answer.is_removal and v_answer.state = 'unscheduled' then
+            continue;
         elsif v_answer.state is null and v_sent.live_state is null then
             v_next.step := 'unrecorded';
             v_next.job_id := v_sent.job_id;

@@ -360,7 +360,7 @@ ARGUMENTS: dict[str, dict[str, str]] = {
     "delete_job": {"queue": "text", "job_id": "bigint"},
     "delete_jobs": {"tags": "text[]", "job_ids": "bigint[]"},
     "drop_schedule": {"name": "text"},
-    "erase_row": {"queue": "text", "row_id": "text[]"},
+    "erase_row": {"queue": "text", "row_id": "text[]", "force": "boolean"},
     "failure_causes": {"queue": "text", "max_jobs": "integer"},
     "find_blocked_keys": {
         "queue": "text",

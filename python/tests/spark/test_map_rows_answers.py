@@ -61,17 +61,33 @@ def test_answers_belong_to_their_handler(spark, dsn, capfd):
         return results(map_rows(spark.range(2), dsn, "api", handler, **usual | options))
 
     assert call(rate(1, refuses=1)) == [1, None]
-    with pytest.raises(ValueError, match="did not give the answers"):
+    with pytest.raises(ValueError, match="version="):
         call(lambda job: 0, retry_failed=True)
-    with pytest.raises(ValueError, match="has changed") as refusal:
+    with pytest.raises(ValueError, match="version=") as refusal:
         call(rate(10))
     assert call(rate(10), retry_failed=True) == call(rate(10)) == [1, 20]
     assert "counts as a correction" in capfd.readouterr().err
-    with pytest.raises(ValueError, match="has changed"):
+    with pytest.raises(ValueError, match="version="):
         call(rate(100), retry_failed=True)
     assert call(rate(100), version=2) == call(rate(100)) == [100, 200]
     [old] = re.findall(r'version="(.*?)"', str(refusal.value))
+    with pytest.raises(ValueError, match=f'version="{old}"'):
+        call(rate(10))
     assert call(rate(1000), version=old) == [1, 20]
+
+
+def test_a_program_that_always_retries_makes_no_corrections(spark, dsn):
+    def call(prompt):
+        def ask(job):
+            if job.payload["id"]:
+                raise Fail("refused")
+            return prompt
+
+        map_rows(spark.range(2), dsn, "api", ask, id="id", tasks=1, retry_failed=True)
+
+    call("rate it")
+    with pytest.raises(ValueError, match="version="):
+        call("translate it")
 
 
 def test_missing_and_odd_answers_are_errors_of_their_rows(spark, dsn):

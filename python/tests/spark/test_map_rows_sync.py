@@ -149,6 +149,18 @@ def test_a_failed_removal_raises_until_it_completes_or_its_row_returns(crm):
     assert (crm.table(), sorted(crm.news())) == ({1: "on", 2: "on"}, ["gone", "on"])
 
 
+def test_no_row_is_removed_that_is_back_and_none_is_missed(crm, client):  # noqa: F811
+    crm.sync({1: "on", 2: "on"}, mirrors=True)
+    crm.sync({3: "added"})
+    client.pause_queue("crm")
+    with pytest.raises(RuntimeError, match="2 of the removals"):
+        crm.sync({1: "on"}, mirrors=True)
+    client.resume_queue("crm")
+    crm.news()
+    assert crm.sync({1: "on", 2: "on"}, mirrors=True) == {1: "completed", 2: "completed"}
+    assert (crm.table(), crm.news()) == ({1: "on", 2: "on"}, ["gone"])
+
+
 def test_a_removal_has_the_typed_id_and_leaves_nothing_after_an_erasure(spark, dsn, conn, tmp_path):
     log = tmp_path / "removed"
     df = spark.sql(

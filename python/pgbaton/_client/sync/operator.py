@@ -335,26 +335,29 @@ class OperatorCalls(Caller):
         """
         return self._value(bool, "drop_schedule", {"name": text(name)})
 
-    def erase_row(self, queue: str, row_id: Iterable[str]) -> bool:
+    def erase_row(self, queue: str, row_id: Iterable[str], force: bool | None = None) -> bool:
         """Permanently erases what a queue of map_rows has of one row: its answers, its jobs and its
         stored id.
 
-        Returns whether the queue knew the row. A later call that is given the row runs it again,
-        and on_removed is not called for it. In a queue that map_rows last used in 0.8.0, it
-        reads all dedup ids.
+        Returns whether the queue knew the row. A later call that is given the row runs it again.
+        In a queue that map_rows last used in 0.8.0, it reads all dedup ids.
 
-        Raises UnknownQueue, InvalidState (a job of the row has not finished),
-        psycopg.errors.NullValueNotAllowed or psycopg.errors.ArraySubscriptError.
+        Raises UnknownQueue, InvalidState (a job of the row has not finished, or the row is not
+        removed), psycopg.errors.NullValueNotAllowed or psycopg.errors.ArraySubscriptError.
 
         Args:
             queue (str): the queue's name.
             row_id (Iterable[str]): the text of each id column, in the order of the call's id. A
                 timestamp is its microseconds since 1970, and bytes are upper-case hexadecimal.
+            force (bool): also erases a row that on_removed has not removed yet, and then never
+                will. Default false.
 
         Returns:
             bool: whether the queue knew the row.
         """
-        return self._value(bool, "erase_row", {"queue": text(queue), "row_id": texts(row_id)})
+        return self._value(
+            bool, "erase_row", {"queue": text(queue), "row_id": texts(row_id)}, force=boolean(force)
+        )
 
     def failure_causes(
         self, queue: str | None = None, max_jobs: int | None = None

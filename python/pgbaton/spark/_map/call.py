@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
-from typing import Any, Literal, NamedTuple
+from typing import Any, NamedTuple
 
 from psycopg import errors
+from psycopg.rows import namedtuple_row
 
 from pgbaton._util.text import printable, quoted
 from pgbaton.errors import NotPermitted
@@ -16,7 +17,7 @@ from pgbaton.spark._map.answers import Connection
 from pgbaton.spark._map.fingerprint import Fingerprint
 
 EPOCH, MICROSECOND = datetime(1970, 1, 1, tzinfo=UTC), timedelta(microseconds=1)
-BEGIN = "select * from pgbaton.spark_begin_map(%s, %s, %s, %s, %s, %s, %s, %s, %s, %s)"
+BEGIN = "select * from pgbaton.spark_begin_map(%s, %s, %s, %s, %s, %s, %s, %s, %s, %s, %s, %s)"
 
 
 class Snapshot(NamedTuple):
@@ -56,10 +57,15 @@ class Call:
     given_version: str | None
     snapshot: Snapshot | None = None
     map_paths: Sequence[str] = ()
+    retries: bool = False
+    keeps_ids: bool = False
+    """Whether this call, or an earlier one, passes on_removed."""
     version: str = ""
     """The one that applies."""
-    change: Literal["code", "name"] | None = None
-    """How the handler differs from the one that gave the answers, if no version was given."""
+    has_changed: bool = False
+    """Whether another handler gave the latest answers, and no version was given."""
+    may_correct: bool = False
+    """Whether that change counts as a correction, if the input has failed rows."""
     newer: Snapshot | None = None
     """The queue's snapshot, if the call's is older."""
 
@@ -68,16 +74,20 @@ class Call:
 
     def compare(self, connection: Connection) -> None:
         """Raises ValueError if as_of cannot be compared."""
-        version, name, digest, number, is_time, has_answers = self._begin(connection, False, None)
-        is_same_name = name == self.handler.name
+        stored = self._begin(connection, False, None)
+        self.keeps_ids |= stored.keeps_ids
+        is_same_name = stored.last_name == self.handler.name
+        is_same = stored.last_digest == self.handler.digest
         if self.given_version is None:
-            if has_answers or is_same_name or digest == self.handler.digest:
-                self.version = version
-            if has_answers and digest != self.handler.digest:
-                self.change = "code" if is_same_name else "name"
-        if number is None:
+            if stored.has_answers or is_same_name or is_same:
+                self.version = stored.own_version or stored.last_version
+            self.has_changed = stored.has_answers and not is_same
+            # A program that always retries must not have each new prompt taken for a correction.
+            is_repair = self.retries and not stored.has_retried
+            self.may_correct = is_repair and is_same_name and self.version == stored.last_version
+        if stored.last_as_of is None:
             return
-        last = Snapshot(number, is_time)
+        last = Snapshot(stored.last_as_of, is_time := stored.is_last_as_of_time)
         if self.snapshot is None or self.snapshot.is_time != is_time:
             raise ValueError(
                 f'queue "{self.queue}" has seen the snapshot as_of={last}: pass as_of,'
@@ -90,18 +100,19 @@ class Call:
 
     def refusal(self) -> ValueError:
         """For a call whose handler has changed."""
-        what = "has changed since it gave" if self.change == "code" else "did not give"
         return ValueError(
-            f'the handler {quoted(self.handler.name)} {what} the answers in queue "{self.queue}".'
-            f' To keep them, pass version="{printable(self.version)}". To run all rows again, pass'
-            " any new version. If the handler has another purpose, give it a queue of its own"
+            f"the handler {quoted(self.handler.name)} differs from the last one of queue"
+            f' "{self.queue}". To keep the stored answers, pass version="{printable(self.version)}".'
+            " To run all rows again, pass any new version. If the handler has another purpose,"
+            " give it a queue of its own"
         )
 
     def _begin(self, connection: Connection, is_accepted: bool, retention: timedelta | None) -> Any:
         given: list[object] = [self.queue, self.version, scope.tag(self.version), *self.handler]
         given += [list(self.map_paths), is_accepted, retention, *(self.snapshot or (None, None))]
+        given += [self.retries, self.keeps_ids]
         try:
-            [last] = connection.execute(BEGIN, given).fetchall()
+            [last] = connection.cursor(row_factory=namedtuple_row).execute(BEGIN, given).fetchall()
         except errors.InsufficientPrivilege as error:
             raise NotPermitted(f"{error.diag.message_primary}. {error.diag.message_hint}") from None
         return last

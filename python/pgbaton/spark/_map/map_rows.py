@@ -168,12 +168,7 @@ def map_rows(
     kind = None if result_schema is None else data_type(spark, result_schema, "result_schema")
     check = partial(_fault, kind, kind is not None if strict_results is None else strict_results)
     wanted = Wanted(payload, key, order_by, tenant=tenant, dedup=row_id(df, id))
-    id_type, clear_id = None, []
-    if on_removed is not None:
-        id_type = df.select(*id_columns(df, id)).schema
-        named = (c.alias(name) for c, name in zip(id_columns(df, id), id_type.names, strict=True))
-        clear_id = [as_json(F.struct(*named), id_type, "id").alias(CLEAR_ID)]
-    rows = InputRows(df, wanted, BadRows(on_bad_rows == "aside"), clear_id)
+    id_type = df.select(*id_columns(df, id)).schema
     payload_type = (
         df if payload is None else df.select(*(existing(df, n) for n in payload))
     ).schema
@@ -185,13 +180,19 @@ def map_rows(
     )  # fmt: skip
     snapshot = None if as_of is None else Snapshot.of(as_of)
     own = fingerprint(handler, settings.get("lifespan"))
-    call = Call(queue, own, version_text(version), snapshot, list(map_paths(payload_type)))
+    paths, has_removals = list(map_paths(payload_type)), on_removed is not None
+    call = Call(queue, own, version_text(version), snapshot, paths, retry_failed, has_removals)
 
     if exists := setup.exists():
         with target.connect() as connection:
             call.compare(connection)
-    if call.change == "name" or (call.change and not retry_failed):
+    if call.has_changed and not call.may_correct:
         raise call.refusal()
+    clear_id = []
+    if call.keeps_ids:
+        named = (c.alias(name) for c, name in zip(id_columns(df, id), id_type.names, strict=True))
+        clear_id = [as_json(F.struct(*named), id_type, "id").alias(CLEAR_ID)]
+    rows = InputRows(df, wanted, BadRows(on_bad_rows == "aside"), clear_id)
     require_workers(spark)
     tag = scope.tag(call.version)
     answers = Answers(target, queue, tag, on_changed_row, call.map_paths, retention)
@@ -202,7 +203,7 @@ def map_rows(
     if call.newer:
         survey.steps, survey.unsent = (), "outdated"
     counts = survey.take(has_queue=exists)
-    if call.change and not counts.dead_letters + counts.unusable:
+    if call.has_changed and not counts.dead_letters + counts.unusable:
         raise call.refusal()
 
     def result() -> DataFrame:
@@ -228,7 +229,7 @@ def map_rows(
         backlog.check_cap(counts, retry_failed, max_calls, list_size(settings))
     with setup.applied(exists) as connection:
         call.accept(connection, retention)
-    if call.change:
+    if call.has_changed:
         messages.say("the handler has changed, which counts as a correction: its answers stay")
     edit = survey.change(EDITED, payload_type)[2] if counts.sending[EDITED] else None
     messages.before(counts, rows, retry_failed, edit)

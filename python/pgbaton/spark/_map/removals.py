@@ -30,7 +30,7 @@ def require_removed(queue: str, seen: survey.Survey) -> None:
     states = seen.counts.removals
     if left := states.total() - states["completed"] + seen.counts.sending[survey.REMOVED]:
         causes = (f"{n:,} {state}: {excerpt(error)}" for state, error, n in seen.causes(True))
-        advice = "Repeat the call, with retry_failed=True if they have failed"
+        advice = "Repeat the call, with retry_failed=True if they or jobs ahead of them have failed"
         summary = f'{left:,} of the removals in queue "{queue}" have not completed. {advice}'
         raise RuntimeError("\n  ".join([summary, *causes]))
 

@@ -168,7 +168,7 @@ def test_a_crm_follows_a_changing_table(db, clock, policy, seed):
         db.rows("select pgbaton.create_queue('q')")
     else:
         db.rows("select pgbaton.create_fifo_queue('q', %s)", policy)
-    db.rows(BEGIN)
+    db.rows(BEGIN.replace(")", ", is_accepted => true, has_removals => true)"))
     mirror, table, in_step = Mirror(db, clock, chance, policy != "standard"), {}, {}
     for _ in range(25):
         for number in chance.sample(range(9), 3):

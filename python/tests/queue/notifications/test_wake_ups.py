@@ -43,7 +43,7 @@ NEVER = {
         take_lease_failures wait_for_subscriptions repair_sequences wait_for_results
         take_expired_retries wait_causes claim_announced
         why_not_running unregister_worker parent_outcomes blocked_jobs job_dependencies
-        first_deliveries last_progress spark_answers spark_begin_map""",
+        first_deliveries last_progress spark_begin_map""",
     "the trigger of the view enqueue_inbox, which is tried": "enqueue_inbox_rows",
     "what it makes due or takes back, a sleeper's own look does as well: by the clock, below":
         "run_maintenance recover_stale_jobs",
@@ -51,6 +51,7 @@ NEVER = {
     "a matrix of their own, in test_new_queues.py": "create_queue create_fifo_queue",
     "test_dropping_a_queue_wakes": "drop_queue",
     "it calls delete_jobs, which is tried": "erase_row",
+    "it cancels as cancel_jobs does, which is tried": "spark_answers",
     "leases only: test_a_shorter_lease_wakes": "update_queue",
     "it enqueues as run_schedule does, which is tried": "declare_schedule",
     "it passes the baton as fail_job and skip_job do, which are tried": "report_leftovers",
