@@ -445,6 +445,7 @@ ENDS_NO_RUNNING_JOB = {
     "delete_dead_job",
     "delete_job",
     "delete_jobs",
+    "erase_row",
     "drop_schedule",
     "extend_leases",
     "get_blocked_keys",

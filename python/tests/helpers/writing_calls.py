@@ -50,7 +50,10 @@ begin
         'twice', null, 'twice_token', null, 'again', null
     );
     foreach v_key in array array['run', 'dead', 'later', 'stop', 'held'] loop
-        perform pgbaton.enqueue_job(queue, '1', singleton_key => v_key, tags => array[v_key]);
+        perform pgbaton.enqueue_job(
+            queue, '1', singleton_key => v_key, tags => array[v_key],
+            dedup_id => case when v_key = 'dead' then 'row' end
+        );
     end loop;
     select * into v_run
     from pgbaton.claim_job_batch('w ' || queue, array[queue], tags => '{run}');

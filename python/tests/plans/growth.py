@@ -91,6 +91,7 @@ LISTS = {
     "new": {
         "enqueue_jobs": f"enqueue_jobs(<queue>, {jobs(1)})",
         "enqueue_batch": f"enqueue_batch(<queue>, {TEXTS}::jsonb[], {TEXTS})",
+        "spark_hash_values": f"spark_hash_values({TEXTS}::jsonb[], {TEXTS})",
         "spark_stage": f"spark_stage('r', md5('a')::uuid, 0, 1, <queue>, {TEXTS}::jsonb[], {TEXTS}), pgbaton.spark_commit('r', array[md5('a')::uuid], <size>)",
     },
     "ready": {

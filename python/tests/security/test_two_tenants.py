@@ -7,6 +7,7 @@ returned, raised or noticed must not hold a text that only the other knows, nor 
 
 from __future__ import annotations
 
+import hashlib
 import itertools
 import json
 import uuid
@@ -197,7 +198,14 @@ def values_at(victim: Tenant, offset: dict[str, Any]) -> dict[str, list[Any]]:
         "topic_pattern": [f"{victim.letter}.#"],
         "dedup_id": [victim.its("active")],
         "dedup_ids": [[victim.its("active")] * len(ids), [victim.its("active")]],
-        "row_ids": [[victim.its("active")]],
+        "row_id": [[victim.its("active")]],
+        "row_hashes": [[hashlib.sha256(victim.its("active").encode()).digest()]],
+        "value_hashes": [[bytes(48)]],
+        "on_changed_row": ["sync"],
+        "reserves": [True],
+        "is_accepted": [True],
+        "tag": ["map_rows:0123456789abcdef"],
+        **{name: ["1"] for name in ("version", "version_tag", "handler_name", "handler_digest")},
         "name": [victim.its("schedule")],
         "singleton_key": [victim.its("active")],
         "payload": [Jsonb({})],

@@ -219,6 +219,7 @@ WITHOUT_ROWS = {
     "schedules": "tries each by itself",
     "suspect jobs": "only deletes, and skips locked rows",
     "tenants": "only deletes, and skips locked rows",
+    "answers": "only deletes or clears, and skips locked rows",
     "lost turns": "only adds and deletes turns, and skips locked rows",
     "note of the time": "one row",
     "roles": "rewrites the grants of renamed roles together, since names may be swapped",

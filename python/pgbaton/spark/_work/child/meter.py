@@ -42,7 +42,7 @@ class Meter:
         self._snoozing_left = allowance.snoozing_seconds
         self._credit, self._horizon = allowance.credit, allowance.horizon
         self._failed_at: float | None = None
-        self._snoozed_at: float | None = None
+        self._last_snooze: float | None = None
         self._next_notice = 0.0
 
     def around(self, job: RunningJob) -> ExitStack:
@@ -94,7 +94,7 @@ class Meter:
 
     def _note_success(self) -> None:
         with self._lock:
-            self._snoozed_at = None
+            self._last_snooze = None
             self._failures_left += self._credit
             self._unsent.completed += 1
 
@@ -105,7 +105,7 @@ class Meter:
             usage.failed_ids.append(job.id)
             usage.failing_seconds += now - (self._failed_at or now)
             usage.max_attempts = job.max_attempts or 0
-            self._failed_at, self._snoozed_at = now, None
+            self._failed_at, self._last_snooze = now, None
             self._failures_left = left = self._failures_left - 1
         if -1 < left <= 0:
             self._close(job)
@@ -119,8 +119,8 @@ class Meter:
                 self._tell(Notice("snooze", excerpt(snooze.reason), job.queue, job.id))
             if seconds_of(snooze.run_in, inf) > self._horizon:
                 return
-            seconds = now - self._snoozed_at if self._snoozed_at else FIRST_SNOOZE_SECONDS
-            self._snoozed_at = now
+            seconds = now - self._last_snooze if self._snoozed_at else FIRST_SNOOZE_SECONDS
+            self._last_snooze = now
             self._unsent.snoozing_seconds += seconds
             self._snoozing_left = left = self._snoozing_left - seconds
         if left <= 0:

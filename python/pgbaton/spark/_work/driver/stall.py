@@ -30,7 +30,7 @@ class Stall:
     """The start and end of snoozes that have not been compared with the database."""
     _reset_at: float = 0.0
     _stuck_since: float = inf
-    _waited_at: float = 0.0
+    _last_wait: float = 0.0
     _rate_seconds: float = 0.0
 
     @property
@@ -56,8 +56,8 @@ class Stall:
         """Why no task runs, as in `reasons`. The clock stands still for a rate limit."""
         now, is_stuck = time.monotonic(), kinds - {"delayed"} == {"other filter"}
         if "rate limit" in kinds:
-            self._rate_seconds += now - self._waited_at
-        self._waited_at = now
+            self._rate_seconds += now - self._last_wait
+        self._last_wait = now
         self._stuck_since = min(self._stuck_since, now) if is_stuck else inf
         if now - self._stuck_since >= max(self.seconds, LEAST_STUCK_SECONDS):
             self._news, self._stuck_since = (self._stuck_since, now), inf
