@@ -214,6 +214,7 @@ def values_at(victim: Tenant, offset: dict[str, Any]) -> dict[str, list[Any]]:
         "filter": [Jsonb({})],
         "after": [Jsonb({})],
         "after text": [""],
+        "after bytea": [b""],
         "after bigint[]": [ids, ids[:1]],
         "until": [Jsonb(offset)],
         "error_message": ["no"],

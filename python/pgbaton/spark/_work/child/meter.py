@@ -119,7 +119,7 @@ class Meter:
                 self._tell(Notice("snooze", excerpt(snooze.reason), job.queue, job.id))
             if seconds_of(snooze.run_in, inf) > self._horizon:
                 return
-            seconds = now - self._last_snooze if self._snoozed_at else FIRST_SNOOZE_SECONDS
+            seconds = now - self._last_snooze if self._last_snooze else FIRST_SNOOZE_SECONDS
             self._last_snooze = now
             self._unsent.snoozing_seconds += seconds
             self._snoozing_left = left = self._snoozing_left - seconds
