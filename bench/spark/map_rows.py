@@ -40,9 +40,7 @@ def by_hand(df: DataFrame, dsn: str) -> DataFrame:
         client.create_fifo_queue(QUEUE)
     run = enqueue(df, dsn, QUEUE, dedup="event", **WRITE)
     process(spark, dsn, QUEUE, double, tasks=TASKS, payload_schema=df.schema)
-    ends = outcomes(
-        spark, dsn, run, partitions=TASKS, include_duplicates=True, result_schema=RESULT
-    )
+    ends = outcomes(spark, dsn, run, partitions=TASKS, result_schema=RESULT)
     answers = ends.selectExpr("dedup_id as event", "state", "result", "last_error")
     return df.join(answers, "event", "left")
 

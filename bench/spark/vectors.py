@@ -38,7 +38,7 @@ def by_map_rows(df: DataFrame, dsn: str) -> DataFrame:
     def embed(jobs: list[RunningJob]) -> dict[int, Any]:
         return dict(zip((job.id for job in jobs), vectors(len(jobs)), strict=True))
 
-    options: dict[str, Any] = {"result_schema": "array<float>", "strict_results": True}
+    options: dict[str, Any] = {"result_schema": "array<float>"}
     return map_rows(df, dsn, "vectors", embed, id="id", max_size=32, tasks=2, **options)
 
 
