@@ -108,8 +108,8 @@ def map_rows(
             (default) raises; "sync", for a handler with effects, runs the row whenever it differs
             from its latest job; "rerun", for a model, runs it once for each new value; "keep" gives
             it the answer to its first values. A null column is no change.
-        on_removed (Callable): a handler for the rows that earlier calls with on_removed had, and df
-            has not. The payload of its job has the id's columns. Needs "sync" or "fail".
+        on_removed (Callable): a handler for the rows that df lacks, and that any call has had since
+            the first with on_removed. Its payload has the id's columns. Needs "sync" or "fail".
         max_removed (int): the most rows that may have left. Default: half of the known ones or
             three, whichever is more, and none if df is empty.
         as_of (datetime | date | int): which snapshot df is. A call with an older one than the queue
