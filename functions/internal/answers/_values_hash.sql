@@ -16,7 +16,7 @@ begin
             v_text := v_text || ' ' || jsonb_path_query_array(payload, v_path)::text;
         end if;
     end loop;
-    if v_text ~ '[.][0-9]*0([],}]|$)' then
+    if strpos(v_text, '.') > 0 and v_text ~ '[.][0-9]*0([],}]|$)' then
         -- Without the escaped quotes, every other part lies outside strings.
         select string_agg(
             case when p.n % 2 = 0 then p.part else regexp_replace(

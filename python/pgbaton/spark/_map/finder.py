@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from pyspark.sql.types import ArrayType, DataType, LongType, StructType
 
+from pgbaton.spark._collector import spare_imports
 from pgbaton.spark._compat import arrow_schema_of
 from pgbaton.spark._errors import refusals
 from pgbaton.spark._field_names import renamer
@@ -68,6 +69,7 @@ class Finder:
                         with connection.transaction():
                             found = self._find(connection, rows.slice(start, MOST_ROWS))
                         yield found
+        spare_imports()
 
     def _find(self, connection: Connection, rows: pa.RecordBatch) -> pa.RecordBatch:
         import pyarrow as pa
