@@ -38,7 +38,10 @@ begin
     into v_job_ids, v_is_mirrored
     from pgbaton.answer as a
     where a.queue_id = v_queue.id and a.row_hash = any (v_hashes);
-    if v_is_mirrored and force is not true then
+    if v_is_mirrored and force then
+        perform pgbaton._lock_live_spans(array_remove(v_job_ids, null));  -- spans come before answers
+        update pgbaton.answer as a set row_id = null where a.queue_id = v_queue.id and a.row_hash = any (v_hashes);
+    elsif v_is_mirrored then
         raise exception using
             errcode = 'PB003',
             message = format('the receiver of queue "%s" still has this row, and would keep it', v_queue.name),
@@ -55,11 +58,11 @@ begin
     -- map_rows skips the dead letter of an edited row, which logs its key.
     update pgbaton.audit as a set singleton_key = null
     where a.queue = v_queue.name and a.action = 'skip_job' and a.reason = 'its row has changed'
-        and (a.job_id = any (v_job_ids) or a.singleton_key = any (row_id));
-    if v_job_ids is null then
+        and (a.job_id = any (v_job_ids) or a.singleton_key = any (row_id)) and a.singleton_key is not null;
+    if v_job_ids is null and not found then
         return false;
     end if;
-    perform pgbaton.delete_jobs(job_ids => array_remove(v_job_ids, null));
+    perform pgbaton.delete_jobs(job_ids => array_remove(coalesce(v_job_ids, '{}'), null));
     delete from pgbaton.answer as a where a.queue_id = v_queue.id and a.row_hash = any (v_hashes);
     perform pgbaton._audit('erase_row', queue, null, null, null);
     return true;

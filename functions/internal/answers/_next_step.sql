@@ -27,7 +27,7 @@ begin
             end if;
             continue;
         elsif v_answer.is_removal and v_answer.state = 'unscheduled' then
-            continue;
+            continue;  -- it was cancelled before it could have an effect
         elsif v_answer.state is null and v_sent.live_state is null then
             v_next.step := 'unrecorded';
             v_next.job_id := v_sent.job_id;

@@ -307,7 +307,8 @@ class OperatorCalls(Caller):
 
         The dedup_id of a job that was completed, skipped or replaced is kept for the queue's
         retention period, so a new job with it is still a duplicate. A job of map_rows takes its
-        answer and the earlier ones of its row with it.
+        answer and the earlier ones of its row with it. The latest job of a row that on_removed
+        has not removed is refused with InvalidState; see erase_row.
 
         Raises InvalidState, psycopg.errors.ArraySubscriptError,
         psycopg.errors.NullValueNotAllowed, or psycopg.errors.InvalidParameterValue for a tag
