@@ -19,7 +19,7 @@ from pyspark.sql import types as T
 from pgbaton import Client, Retry, Worker, task
 from pgbaton._serde.json_text import JsonText
 from pgbaton.spark._work.values.payloads import Mismatch, typed
-from pgbaton.spark._work.values.results import result_text
+from pgbaton.spark._work.values.results import frame_as_dict, result_text
 from pgbaton.spark._work.values.worker import SparkWorker
 
 AMOUNT = Decimal("12.345678901234567891")
@@ -249,3 +249,14 @@ def test_a_payload_that_does_not_fit(value, kind, says):
 def test_fields_in_another_case_missing_fields_and_further_ones():
     row = typed({"AMOUNT": 1, "more": [Decimal("0.1")]}, PAYMENT, "payload")
     assert repr(row) == repr({"amount": Decimal(1), "day": None, "more": [0.1]})
+
+
+def test_a_missing_value_in_a_pandas_result_is_null_and_leaves_integers_whole():
+    rows = [{"stars": 4, "label": "spam", "share": 0.5}, {"stars": None, "label": None, "share": 1}]
+    frame = pd.DataFrame(rows, index=[7, 8])
+    assert list(map(result_text, frame_as_dict(frame, [7, 8]).values())) == [
+        '{"stars":4,"label":"spam","share":0.5}',
+        '{"stars":null,"label":null,"share":1.0}',
+    ]
+    for name, first in (("stars", 4), ("label", "spam")):
+        assert frame_as_dict(frame[name], [7, 8]) == {7: first, 8: None}

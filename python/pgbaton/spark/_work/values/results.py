@@ -64,6 +64,8 @@ def frame_as_dict(value: Any, ids: Collection[int]) -> Any:
             f"a {type(value).__name__} needs one row for each job, with"
             " index=[job.id for job in jobs]"
         )
+    # pandas turns None into NaN, and the integers beside it into floats.
+    value = value.convert_dtypes()
     if isinstance(value, pd.Series):
         return value.to_dict()
     if not value.columns.is_unique:
