@@ -27,7 +27,36 @@ KEEP_THE_ORDER = KEEP_THE_FILE | {
     "CTERelationDef", "CTERelationRef",
 }  # fmt: skip
 UNORDERED_RDD = re.compile("Shuffle|Checkpoint|Zipped|Cartesian|CoGrouped")
+SORT_KEY = re.compile(r"(\w+)#\d+L? (ASC|DESC) NULLS (FIRST|LAST)")
+# Each write of Spark names its files with a random id.
+WRITE_ID = re.compile(r"(.*/)part-\d+-([0-9a-f-]{36})")
+AS_DELIVERED = "__pgbaton_as_delivered"
+"""A sort by this column restores an order that was arbitrary."""
 PYTHON_SCOPE = re.compile("Python|Pandas|InArrow|InMemoryTableScan")
+
+
+def sorted_by(df: DataFrame) -> list[tuple[str, bool, bool]]:
+    """The columns of the sort that gave the rows their order; none unless df still has them all.
+
+    Each is a name, whether it ascends, and whether nulls come first.
+    """
+    plan = _plan(df, "Analyzed")
+    for node in NODE.finditer(plan):
+        if ":" in node["indent"]:  # a subquery, or one of several inputs
+            break
+        if node["name"] == "Sort":
+            listed = plan[node.end() :].partition("[")[2].partition("]")[0].split(", ")
+            keys = [key.groups() for key in map(SORT_KEY.fullmatch, listed) if key]
+            above = plan[: node.start()]
+            kept = [
+                (name, direction == "ASC", nulls == "FIRST")
+                for name, direction, nulls in keys
+                if df.columns.count(name) == 1 and f" AS {name}#" not in above
+            ]
+            return kept if len(kept) == len(listed) else []
+        if node["name"] not in KEEP_THE_ORDER - {"Union", "WithCTE", "Generate", "Expand"}:
+            break
+    return []
 
 
 def input_order(df: DataFrame) -> list[Column] | None:
@@ -42,6 +71,9 @@ def input_order(df: DataFrame) -> list[Column] | None:
         return None
     if len(files) <= 1:
         return []
+    writes = {found.groups() for found in map(WRITE_ID.match, files) if found}
+    if len(writes) > len({folder for folder, _ in writes}):
+        return None
     if not set(_nodes(_plan(df, "Optimized"))) <= KEEP_THE_FILE | {"LocalRelation"}:
         return None
     name = F.input_file_name()
@@ -68,6 +100,8 @@ def _nodes(plan: str) -> Iterator[str]:
         depth, name = len(node["indent"]), node["name"]
         if sort_depth is None or depth <= sort_depth:
             sort_depth = depth if name == "Sort" else None
+            if name == "Sort" and plan.startswith(f" [{AS_DELIVERED}", node.end()):
+                name = "Shuffle"
             yield "Coalesce" if name.endswith(", false") else name
 
 
@@ -108,7 +142,7 @@ def _files_of_rdd(rdd: Any) -> list[str] | None:
         parents = [dependency.rdd() for dependency in _each(rdd.dependencies())]
         if len(parents) != 1:
             return None
-        keeps_the_file &= not PYTHON_SCOPE.search(rdd.scope().toString())
+        keeps_the_file &= not PYTHON_SCOPE.search(f"{rdd.toString()} {rdd.scope().toString()}")
         [rdd] = parents
     parts = _each(rdd.filePartitions())
     files = {file.urlEncodedPath() for part in parts for file in part.files()}

@@ -27,7 +27,7 @@ NULL = (
 )
 TIED = (
     "different rows have the same key and are equal in order_by, if there is one. The DataFrame has"
-    " no order that could decide, as after a join, a shuffle or a cache of several files: add a"
+    " no order that could decide, as after a join, a shuffle or a sort with ties: add a"
     " column that tells such rows apart to order_by, such as their id"
 )
 NUMBERS_AS_TEXT = (

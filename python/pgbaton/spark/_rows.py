@@ -27,7 +27,7 @@ from pyspark.sql.types import (
 from pgbaton import _tenants
 from pgbaton._serde.arguments import argument, instant
 from pgbaton._util.text import quoted
-from pgbaton.spark._input_order import input_order
+from pgbaton.spark._input_order import input_order, sorted_by
 from pgbaton.spark._order import OrderCheck, SortKey
 from pgbaton.spark._row_errors import refusal
 from pgbaton.spark._texts import as_text, is_blank, joined
@@ -114,7 +114,13 @@ def job_rows(
         key = SortKey.of(column, f"{ORDER}{number}", lambda c: _type_of(df, existing(df, c)))
         computed.append((key.value if is_checked else key.placed_value()).alias(key.name))
         keys.append(key)
-    of_input = [] if is_checked else input_order(df)
+    # A sort decides nothing about the rows that it finds equal.
+    sorts = [] if is_checked else sorted_by(df)
+    for name, is_ascending, has_nulls_first in sorts:
+        value, alias = _named(name), f"{ORDER}{len(keys)}"
+        keys.append(SortKey(alias, value, _type_of(df, value), is_ascending, has_nulls_first, True))
+        computed.append(value.alias(alias))
+    of_input = [] if is_checked else None if sorts else input_order(df)
     places = {f"{PREFIX}place_{number}": place for number, place in enumerate(of_input or [])}
     # TIE orders the rows that a generator such as explode makes of one row.
     frame = df.withColumns({**places, ROW: position})

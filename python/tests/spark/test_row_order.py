@@ -4,7 +4,7 @@ import pytest
 from pyspark.sql import functions as F
 
 from pgbaton.spark._errors import plain_errors
-from pgbaton.spark._input_order import input_order
+from pgbaton.spark._input_order import input_order, sorted_by
 from pgbaton.spark._rows import KEY, Wanted, job_rows
 
 
@@ -73,6 +73,29 @@ def test_ties_without_an_order_are_refused_but_not_repeats_or_other_keys(spark):
     for order_by, key in (("at", None), (None, "k")):
         with pytest.raises(ValueError, match="tells such rows apart"):
             in_order(df, order_by, key)
+
+
+def test_a_sort_orders_the_rows_but_not_its_own_ties(spark, folder):
+    files = spark.read.csv(folder, "n int").withColumn("day", F.expr("n div 40"))
+    assert in_order(files.sortWithinPartitions(F.desc("n"))) == list(range(59, -1, -1))
+    assert in_order(files.sort("n").where("n > 0"), "day") == list(range(1, 60))
+    assert in_order(files.sort("n").withColumn("n", -F.col("n")))[:3] == [0, -1, -2]
+    files.createOrReplaceTempView("parts")
+    chosen = files.where("n in (select n from parts order by n desc)")
+    assert sorted_by(chosen) == []
+    for order_by in (None, "day"):
+        with pytest.raises(ValueError, match="tells such rows apart"):
+            in_order(files.sort("day"), order_by)
+
+
+def test_files_have_no_order_after_appends_or_python(spark, folder, tmp_path):
+    for day in (1, 2):
+        rows = spark.range(2, numPartitions=2).withColumn("day", F.lit(day))
+        rows.write.parquet(str(tmp_path / "appended"), "append")
+        rows.write.parquet(str(tmp_path / "by day"), "append", "day")
+    assert input_order(spark.read.parquet(str(tmp_path / "appended"))) is None
+    assert input_order(spark.read.parquet(str(tmp_path / "by day")))
+    assert input_order(spark.read.csv(folder, "n int").rdd.toDF()) is None
 
 
 def test_a_null_in_order_by_must_be_placed(spark):
