@@ -11,7 +11,8 @@ create table pgbaton.map_queue (
     is_as_of_time boolean,
     versions jsonb not null default '{}',
     has_retried boolean not null default false,
-    keeps_ids boolean not null default false
+    keeps_ids boolean not null default false,
+    column_types jsonb not null default '{}'
 );
 
 create sequence pgbaton.map_queue_seq as bigint;

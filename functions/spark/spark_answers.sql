@@ -7,7 +7,7 @@
 -- live_jobs are all of the row's, and outdated_jobs the dead letters among them that should be skipped. lacks_id says
 -- that the answer has no row_id.
 --
--- version_tag: the tag of the call's jobs.
+-- version_tag: the tag of the call's jobs, up to the end of its version; see spark_take_up.
 -- on_changed_row: "fail", "sync", "rerun" or "keep", as in map_rows.
 -- row_hashes: SHA-256 of the text of each row's id.
 -- value_hashes: those of spark_hash_values; null if the rows have left the table.

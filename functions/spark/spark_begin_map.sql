@@ -1,23 +1,24 @@
 -- For map_rows: returns what the queue remembers of the latest call, and whether it has a completed answer. The first
 -- call is remembered at once, and the jobs that 0.8.0 sent become answers of its version. Needs pgbaton_monitor too.
--- version, version_tag: the version of the call's handler, and the tag of its jobs.
+-- version, version_tag: the version of the call's handler, and its tag as in spark_answers.
 -- handler_name, handler_digest: its fingerprint.
 -- map_paths: as in spark_hash_values.
 -- is_accepted: the call has passed its checks, so the queue remembers it instead of the last one.
 -- retention: sets how long answers are kept, and needs pgbaton_operator.
 -- as_of, is_as_of_time: the call's snapshot, which is remembered unless a newer one is.
 -- retries, has_removals: whether the call passes retry_failed and on_removed.
+-- column_types: an object with the Spark type of each column of its payloads. known_types has those of all calls.
 -- own_version is the version that this handler had, if another has come since.
 -- Raises PB001, PB009, 22004, 22023 or 42501.
 create or replace function pgbaton.spark_begin_map(
     queue text, version text, version_tag text, handler_name text, handler_digest text,
     map_paths jsonpath[] default '{}', is_accepted boolean default false, retention interval default null,
     as_of bigint default null, is_as_of_time boolean default null, retries boolean default false,
-    has_removals boolean default false
+    has_removals boolean default false, column_types jsonb default '{}'
 )
 returns table (
     last_version text, last_name text, last_digest text, last_as_of bigint, is_last_as_of_time boolean,
-    has_answers boolean, own_version text, has_retried boolean, keeps_ids boolean
+    has_answers boolean, own_version text, has_retried boolean, keeps_ids boolean, known_types jsonb
 )
 language plpgsql volatile security definer
 set search_path = pg_catalog, pg_temp
@@ -66,7 +67,8 @@ begin
             as_of = greatest(q.as_of, spark_begin_map.as_of),
             is_as_of_time = coalesce(q.is_as_of_time, spark_begin_map.is_as_of_time),
             versions = (q.versions || jsonb_build_object(q.handler_digest, q.version)) - spark_begin_map.handler_digest,
-            has_retried = retries is true, keeps_ids = q.keeps_ids or has_removals is true
+            has_retried = retries is true, keeps_ids = q.keeps_ids or has_removals is true,
+            column_types = q.column_types || coalesce(spark_begin_map.column_types, '{}')
         where q.queue_id = v_queue.id;
     end if;
     return query
@@ -74,7 +76,7 @@ begin
         select from pgbaton.answer as a
         where a.queue_id = q.queue_id and a.finished_at is not null and a.values_hash is not null
             and a.state = 'completed'
-    ), q.versions ->> spark_begin_map.handler_digest, q.has_retried, q.keeps_ids
+    ), q.versions ->> spark_begin_map.handler_digest, q.has_retried, q.keeps_ids, q.column_types
     from pgbaton.map_queue as q
     where q.queue_id = v_queue.id;
 end;

@@ -1,6 +1,7 @@
 -- For map_rows: gives a call's tag to those of these jobs of the queue that are live, and to the jobs ahead of them in
 -- their keys. Returns how many lacked it. Another producer's job is left alone, unless you may monitor the queue.
--- tag: "map_rows:" and the hash of the call's version, in hexadecimal. It replaces that of another version.
+-- tag: "map_rows:", 16 hexadecimal digits for the call's version, and up to 16 for its columns. It replaces that of
+-- another call.
 -- Raises PB001, PB003 (a job is running under another version), PB009, PB010 (too many lanes), 22004, 22023 or 2202E.
 create or replace function pgbaton.spark_take_up(queue text, job_ids bigint[], tag text)
 returns bigint
@@ -16,11 +17,11 @@ declare
     v_readable constant int8multirange := pgbaton._readable_jobs(v_queue.id);
 begin
     perform pgbaton._check_ids(job_ids);
-    if (tag ~ '^map_rows:[0-9a-f]{16}$') is not true then
+    if (tag ~ '^map_rows:[0-9a-f]{16,32}$') is not true then
         raise exception using
             errcode = case when tag is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
             message = format('tag is %s', pgbaton._quoted(tag)),
-            hint = 'Pass "map_rows:" and 16 hexadecimal digits.';
+            hint = 'Pass "map_rows:" and 16 to 32 hexadecimal digits.';
     end if;
     return pgbaton._retag_rows(v_queue, array(
         with named as materialized (

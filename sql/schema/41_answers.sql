@@ -11,7 +11,8 @@ create table pgbaton.map_queue (
     is_as_of_time boolean,
     versions jsonb not null default '{}',
     has_retried boolean not null default false,
-    keeps_ids boolean not null default false
+    keeps_ids boolean not null default false,
+    column_types jsonb not null default '{}'
 );
 comment on table pgbaton.map_queue is 'The queues that map_rows has used, with what its latest call passed.';
 comment on column pgbaton.map_queue.queue_id is 'The queue.';
@@ -25,6 +26,7 @@ comment on column pgbaton.map_queue.is_as_of_time is 'Whether as_of counts micro
 comment on column pgbaton.map_queue.versions is 'For the digest of each earlier handler, the version that it had last.';
 comment on column pgbaton.map_queue.has_retried is 'Whether the call passed retry_failed.';
 comment on column pgbaton.map_queue.keeps_ids is 'Whether any call has passed on_removed.';
+comment on column pgbaton.map_queue.column_types is 'The latest Spark type of each column that a payload has had.';
 
 -- A sequence, so that the completions of other queues need no statement to find that they have no answer to write.
 create sequence pgbaton.map_queue_seq as bigint;

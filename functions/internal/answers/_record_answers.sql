@@ -34,7 +34,7 @@ begin
             finished_at = h.finished_at,
             dedup_id = case when h.state = 'unknown_stopped' then a.dedup_id end,  -- see _complete_late
             version_tag = coalesce((
-                select left(t.tag, 25) from pgbaton.lane as l, unnest(l.tags) as t (tag)  -- without ":aside"
+                select left(t.tag, 25) from pgbaton.lane as l, unnest(l.tags) as t (tag)  -- only the version
                 where l.id = h.lane_id and starts_with(t.tag, 'map_rows:')
                 limit 1
             ), a.version_tag),

@@ -19,7 +19,7 @@ begin
         order by l.id
     loop
         v_old_tag := (select min(t.tag) from unnest(v_lane.tags) as t (tag) where starts_with(t.tag, 'map_rows:'));
-        if v_lane.lease_until > pgbaton._now() and not starts_with(v_old_tag, tag) then
+        if v_lane.lease_until > pgbaton._now() and left(v_old_tag, 25) <> left(tag, 25) then
             raise exception using
                 errcode = 'PB003',
                 message = format('rows of queue "%s" are running with another handler or version', queue.name),

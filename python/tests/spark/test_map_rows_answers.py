@@ -12,6 +12,8 @@ from test_map_rows import api, client, job_of, numbers  # noqa: F401
 
 from pgbaton import Fail
 from pgbaton.spark import map_rows
+from pgbaton.spark._input_order import input_order
+from pgbaton.spark._map import scope
 from pgbaton.spark._map.strict_results import MISSING, fault_of
 from pgbaton.spark._typed import data_type, value_or_misfit
 from pgbaton.spark._work.values.worker import LEFT_OUT
@@ -74,6 +76,33 @@ def test_answers_belong_to_their_handler(spark, dsn, capfd):
     with pytest.raises(ValueError, match=f'version="{old}"'):
         call(rate(10))
     assert call(rate(1000), version=old) == [1, 20]
+
+
+def test_a_result_has_an_order_only_if_its_input_had_one(spark, dsn):
+    for df, order in ((spark.range(3), []), (spark.range(3).repartition(2), None)):
+        assert input_order(map_rows(df, dsn, "api", lambda job: 1, id="id", tasks=1)) == order
+
+
+def test_a_row_of_an_earlier_call_keeps_the_types_of_its_columns(spark, dsn):
+    def show(job):
+        if job.attempt == 1 and "raw" in job.payload:
+            raise Fail("not yet")
+        return repr(job.payload)
+
+    call = partial(map_rows, dsn=dsn, queue="api", handler=show, id="id", key="k", tasks=1)
+    call = partial(call, result_schema="string")
+    first = spark.sql("select 1 as id, 'a' as k, X'00' as raw")
+    call(first)
+    assert results(call(spark.sql("select 2 as id, 'a' as k"), retry_failed=True)) == [
+        repr({"id": 2, "k": "a"})
+    ]
+    assert results(call(first)) == [repr({"id": 1, "k": "a", "raw": b"\0"})]
+
+
+def test_calls_with_other_column_types_do_not_take_each_others_jobs(spark):
+    types = [spark.sql(f"select {value} as v").schema for value in ("1", "2", "1.5d")]
+    first, same, other = (scope.tag("1", each) for each in types)
+    assert first == same != other
 
 
 def test_a_program_that_always_retries_makes_no_corrections(spark, dsn):

@@ -53,6 +53,7 @@ class Answers:
 
     target: Target
     queue: str
+    version_tag: str
     tag: str
     on_changed_row: OnChangedRow
     map_paths: Sequence[str] = ()
@@ -80,7 +81,7 @@ class Answers:
         rejected_jobs: list[int | None] | None = None,
     ) -> list[Step]:
         """Without values, the rows have left the table."""
-        call = [self.queue, self.tag, self.on_changed_row]
+        call = [self.queue, self.version_tag, self.on_changed_row]
         given = [*call, rows, values, self.retention, reserves, row_ids, rejected_jobs]
         with connection.cursor(row_factory=args_row(Step)) as cursor:
             return cursor.execute(LOOK_UP, given).fetchall()

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
 from typing import Any, NamedTuple
 
 from psycopg import errors
 from psycopg.rows import namedtuple_row
+from psycopg.types.json import Jsonb
+from pyspark.sql.types import StructField, StructType
 
 from pgbaton._util.text import printable, quoted
 from pgbaton.errors import NotPermitted
 from pgbaton.spark._map import scope
 from pgbaton.spark._map.answers import Connection
 from pgbaton.spark._map.fingerprint import Fingerprint
+from pgbaton.spark._map.values import map_paths
 
 EPOCH, MICROSECOND = datetime(1970, 1, 1, tzinfo=UTC), timedelta(microseconds=1)
-BEGIN = "select * from pgbaton.spark_begin_map(%s, %s, %s, %s, %s, %s, %s, %s, %s, %s, %s, %s)"
+BEGIN = "select * from pgbaton.spark_begin_map(%s, %s, %s, %s, %s, %s, %s, %s, %s, %s, %s, %s, %s)"
 
 
 class Snapshot(NamedTuple):
@@ -55,8 +57,8 @@ class Call:
     queue: str
     handler: Fingerprint
     given_version: str | None
-    snapshot: Snapshot | None = None
-    map_paths: Sequence[str] = ()
+    snapshot: Snapshot | None
+    payload_type: StructType
     retries: bool = False
     keeps_ids: bool = False
     """Whether this call, or an earlier one, passes on_removed."""
@@ -68,6 +70,8 @@ class Call:
     """Whether that change counts as a correction, if the input has failed rows."""
     newer: Snapshot | None = None
     """The queue's snapshot, if the call's is older."""
+    earlier_columns: list[StructField] = field(default_factory=list)
+    """Those that only jobs of earlier calls have."""
 
     def __post_init__(self) -> None:
         self.version = self.given_version or self.handler.digest
@@ -76,6 +80,11 @@ class Call:
         """Raises ValueError if as_of cannot be compared."""
         stored = self._begin(connection, False, None)
         self.keeps_ids |= stored.keeps_ids
+        self.earlier_columns = [
+            StructField.fromJson(column)
+            for name, column in stored.known_types.items()
+            if name not in self.payload_type.names
+        ]
         is_same_name = stored.last_name == self.handler.name
         is_same = stored.last_digest == self.handler.digest
         if self.given_version is None:
@@ -108,9 +117,11 @@ class Call:
         )
 
     def _begin(self, connection: Connection, is_accepted: bool, retention: timedelta | None) -> Any:
-        given: list[object] = [self.queue, self.version, scope.tag(self.version), *self.handler]
-        given += [list(self.map_paths), is_accepted, retention, *(self.snapshot or (None, None))]
-        given += [self.retries, self.keeps_ids]
+        given: list[object] = [self.queue, self.version, scope.version_tag(self.version)]
+        given += [*self.handler, list(map_paths(self.payload_type)), is_accepted, retention]
+        given += [*(self.snapshot or (None, None)), self.retries, self.keeps_ids]
+        types = (StructField(column.name, column.dataType) for column in self.payload_type)
+        given.append(Jsonb({column.name: column.jsonValue() for column in types}))
         try:
             [last] = connection.cursor(row_factory=namedtuple_row).execute(BEGIN, given).fetchall()
         except errors.InsufficientPrivilege as error:

@@ -22,6 +22,7 @@ from pgbaton._serde.arguments import (
 from pgbaton._util.text import quoted
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import plain_errors
+from pgbaton.spark._input_order import input_order
 from pgbaton.spark._map import scope
 from pgbaton.spark._map.answers import Answers, OnChangedRow
 from pgbaton.spark._map.backlog import Backlog
@@ -180,8 +181,8 @@ def map_rows(
     )  # fmt: skip
     snapshot = None if as_of is None else Snapshot.of(as_of)
     own = fingerprint(handler, settings.get("lifespan"))
-    paths, has_removals = list(map_paths(payload_type)), on_removed is not None
-    call = Call(queue, own, version_text(version), snapshot, paths, retry_failed, has_removals)
+    removes = on_removed is not None
+    call = Call(queue, own, version_text(version), snapshot, payload_type, retry_failed, removes)
 
     if exists := setup.exists():
         with target.connect() as connection:
@@ -194,8 +195,10 @@ def map_rows(
         clear_id = [as_json(F.struct(*named), id_type, "id").alias(CLEAR_ID)]
     rows = InputRows(df, wanted, BadRows(on_bad_rows == "aside"), clear_id)
     require_workers(spark)
-    tag = scope.tag(call.version)
-    answers = Answers(target, queue, tag, on_changed_row, call.map_paths, retention)
+    work.add_columns(call.earlier_columns)
+    tag, paths = scope.tag(call.version, payload_type), list(map_paths(payload_type))
+    version_tag = scope.version_tag(call.version)
+    answers = Answers(target, queue, version_tag, tag, on_changed_row, paths, retention)
     holds_keys = has_key and on_bad_rows == "aside" and setup.holds_keys()
     finder = Finder(answers, kind, check_result, retry_failed)
     survey = Survey(spark, rows, finder, partitions, holds_keys)
@@ -207,7 +210,8 @@ def map_rows(
         raise call.refusal()
 
     def result() -> DataFrame:
-        return rows.use(lambda frame: joined(frame, survey.answers(frame), kind, output_prefix))
+        add = partial(joined, kind=kind, prefix=output_prefix, has_order=input_order(df) == [])
+        return rows.use(lambda frame: add(frame, survey.answers(frame)))
 
     if call.newer:
         messages.warn(f"nothing is sent or removed: as_of={snapshot} is before {call.newer}")

@@ -97,6 +97,7 @@ class QueueSetup:
         action = "change the settings of" if exists else "create"
         passed = [*self.settings, *["rate"] * bool(self.limits)]
         passed += ["retention"] * (self.retention is not None)
+        passed += ["tenant"] * (self.has_tenant and exists)
         advice = f" and do not pass {', '.join(passed)}" if passed else ""
         with self._operator(action, advice) as connection, connection.transaction():
             client, settings = Client(connection=connection), dict(self.settings)

@@ -6,6 +6,7 @@ from pyspark.sql import DataFrame
 from pyspark.sql import functions as F
 from pyspark.sql.types import DataType
 
+from pgbaton.spark._input_order import AS_DELIVERED
 from pgbaton.spark._map.columns import FAULT, HASH, POSITION, VALUES
 from pgbaton.spark._map.strict_results import MISFIT
 from pgbaton.spark._typed import value_or_misfit
@@ -24,10 +25,17 @@ def check_names(columns: list[str], prefix: str) -> None:
             )
 
 
-def joined(rows: DataFrame, answers: DataFrame, kind: DataType | None, prefix: str) -> DataFrame:
-    """Every row once, in its original order. `answers` has HASH and the added columns."""
+def joined(
+    rows: DataFrame, answers: DataFrame, kind: DataType | None, prefix: str, has_order: bool
+) -> DataFrame:
+    """Every row once, in its original order. `answers` has HASH and the added columns.
+
+    `has_order` says whether a later call may rely on that order.
+    """
+    position = POSITION if has_order else AS_DELIVERED
     # A broadcast would pass through the driver.
-    both = rows.join(answers.hint("merge"), HASH, "left").sort(POSITION)
+    both = rows.withColumnRenamed(POSITION, position).join(answers.hint("merge"), HASH, "left")
+    both = both.sort(position)
     state, result, error = map(F.col, ADDED)
     fault = F.col(FAULT) if FAULT in rows.columns else F.lit(None)
     if kind is not None:

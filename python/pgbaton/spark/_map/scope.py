@@ -7,11 +7,20 @@ from hashlib import sha256
 from typing import Any
 
 import psycopg
+from pyspark.sql.types import DataType
 
 
-def tag(version: str) -> str:
-    """Shared by the calls of a version, so that a stream's batches add no lanes."""
-    return f"map_rows:{sha256(version.encode()).hexdigest()[:16]}"
+def version_tag(version: str) -> str:
+    return f"map_rows:{_digits(version)}"
+
+
+def tag(version: str, payload_type: DataType) -> str:
+    """Shared by calls that treat a job alike, so that a stream's batches add no lanes."""
+    return version_tag(version) + _digits(payload_type.simpleString())
+
+
+def _digits(text: str) -> str:
+    return sha256(text.encode()).hexdigest()[:16]
 
 
 def set_aside(connection: psycopg.Connection[Any], queue: str) -> None:

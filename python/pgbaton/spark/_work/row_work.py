@@ -10,7 +10,7 @@ from math import inf
 from typing import Any, Literal
 
 from pyspark.sql import SparkSession
-from pyspark.sql.types import DataType
+from pyspark.sql.types import DataType, StructField
 
 from pgbaton._serde.arguments import argument, check_duration
 from pgbaton.models import FailedAttempts
@@ -66,8 +66,8 @@ class RowWork:
         check_option_names(caller, {n: v for n, v in options.items() if n not in DEFAULTS})
         check_count("max_calls", max_calls, "calls", least=0)
         Pickled.of((handler, on_removed, options.get("lifespan")))
-        rows = Rows(check_result, on_removed, removed_type)
-        self._call = Call(spark, dsn, queue, handler, rows, **options)
+        self._rows = Rows(check_result, on_removed, removed_type)
+        self._call = Call(spark, dsn, queue, handler, self._rows, **options)
         self._budget = self._call.budget
         self._budget.max_calls = max_calls
         self.stall_timeout: timedelta = stall or timedelta(seconds=self._budget.stall.seconds)
@@ -98,6 +98,10 @@ class RowWork:
     def waiting_for(self) -> list[str]:
         """What the jobs that the last round left wait for."""
         return self._budget.waiting_for
+
+    def add_columns(self, columns: Sequence[StructField]) -> None:
+        """Names the types of further columns, which the jobs of earlier calls may have."""
+        self._rows.earlier_columns.extend(columns)
 
     def run(self, tags: Sequence[str] = ()) -> None:
         """Works off the jobs that have all of these tags."""

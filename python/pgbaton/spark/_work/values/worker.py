@@ -5,11 +5,11 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
-from pyspark.sql.types import DataType
+from pyspark.sql.types import DataType, StructField, StructType
 
 from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.handlers.coding import Coding, refuse_result, set_payload
@@ -39,6 +39,7 @@ class Rows:
     check_result: ResultCheck | None = None
     on_removed: Callable[..., Any] | None = None
     removed_type: DataType | None = None
+    earlier_columns: list[StructField] = field(default_factory=list)
 
 
 class SparkWorker(Worker):
@@ -118,10 +119,14 @@ class SparkCoding(Coding):
         if (kind := self.payload_type) is not None:
             if self.rows is not None and job.job_type == REMOVED:
                 kind = self.rows.removed_type or kind
+            elif self.rows is not None and self.rows.earlier_columns:
+                own = (each for each in self.rows.earlier_columns if each.name in job.payload)
+                kind = StructType([*cast(StructType, kind), *own])
             try:
                 set_payload(job, typed(job.payload, kind, "payload"))
             except Mismatch as error:
-                raise Fail(f"{error}: correct payload_schema, and retry the job") from None
+                setting = "payload_schema" if self.rows is None else "the column's type"
+                raise Fail(f"{error}: correct {setting}, and retry the job") from None
         return super()._decoded(job)
 
 
