@@ -19,6 +19,7 @@ pytestmark = pytest.mark.slow
 # Functions that hints name and that no command calls.
 ONLY_SQL = {
     "ended_jobs_offset",
+    "erase_row",
     "grant_queue",
     "list_subscriptions",
     "repair_sequences",
