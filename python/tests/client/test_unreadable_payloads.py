@@ -92,7 +92,7 @@ def test_a_worker_fails_only_the_unreadable_job(
 
     worker.handler(queue)(note_async if kind == "async" else note)
     worker.run()
-    assert seen == [1, 3]
+    assert sorted(seen) == [1, 3]  # their keys differ, so they run at the same time
     assert [client.get_job(job_id).attempt for job_id in ids] == [1, 1, 1]
     bad = client.get_job(ids[1])
     assert bad.state == "failed"
