@@ -59,5 +59,5 @@ def test_a_module_is_no_higher_than_it_must_be():
 
 
 def test_every_module_describes_itself():
-    folders = [ROOT / "functions" / "internal" / module for module in LAYER_OF]
+    folders = sorted({file.parent for file in FILES})
     assert [folder.name for folder in folders if not (folder / "README.md").exists()] == []

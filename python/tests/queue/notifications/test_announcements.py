@@ -8,7 +8,7 @@ from internals import sleeper_states
 from psycopg import sql
 from sessions import Clock
 
-README = Path(__file__).parents[4] / "functions/internal/notify/README.md"
+README = Path(__file__).parents[4] / "functions/internal/core/notify/README.md"
 WANTED = '[{"queue": "q"}, {"queue": "limited"}]'
 
 

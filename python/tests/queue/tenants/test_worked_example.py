@@ -8,7 +8,7 @@ import pytest
 
 pytestmark = pytest.mark.slow
 
-README = Path(__file__).resolve().parents[4] / "functions/internal/tenants/README.md"
+README = Path(__file__).resolve().parents[4] / "functions/internal/features/tenants/README.md"
 TURNS = """
     select t.position, t.kind, string_agg(l.tenant || '/' || l.job_type, ', ' order by u.ordinal)
     from (
