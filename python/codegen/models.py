@@ -18,7 +18,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any
 
-from pgbaton._tenants import tenant_of
+from pgbaton.models._tenants import tenant_of
 '''
 MODULE = '    __module__ = "pgbaton.models"\n\n'
 TENANT = '''

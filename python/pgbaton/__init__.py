@@ -1,7 +1,7 @@
 """pgbaton: a job queue inside PostgreSQL with strict order per key."""
 
 # ruff: noqa: E402
-from pgbaton import _startup
+from pgbaton._runtime.system import startup as _startup
 
 _startup.guard_stop_signals()  # before the slow imports
 

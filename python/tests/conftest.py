@@ -63,7 +63,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 @pytest.fixture(autouse=True)
 def own_task_names() -> Iterator[None]:
     """Each test stands for a program of its own, so its tasks may have the names of another's."""
-    with patch.dict("pgbaton._task_names._DECLARED", clear=True):
+    with patch.dict("pgbaton.tasks._names._DECLARED", clear=True):
         yield
 
 

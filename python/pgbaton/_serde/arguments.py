@@ -18,9 +18,9 @@ from enum import Enum
 from typing import Any, Final, TypedDict
 from uuid import UUID
 
-from pgbaton import _tenants
 from pgbaton._serde.json_text import JsonText, write
 from pgbaton._util.text import quoted
+from pgbaton.models import _tenants
 
 # Public, so no type statements: programs may inspect them at run time.
 Json = Any

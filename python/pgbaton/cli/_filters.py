@@ -14,7 +14,6 @@ import typer
 from pgbaton._connection.loss import is_connection_lost
 from pgbaton._serde.arguments import JobSearch, with_tenant
 from pgbaton._serde.json_text import JsonText, write
-from pgbaton._tenants import DEFAULT_TENANT
 from pgbaton._util.text import quoted, shell_word
 from pgbaton.cli._errors import fail, say
 from pgbaton.cli._instead import hint_at_other_action
@@ -23,6 +22,7 @@ from pgbaton.cli._payload import parse
 from pgbaton.cli._states import states_named
 from pgbaton.client import Client
 from pgbaton.models import FoundJobs, JobActions
+from pgbaton.models._tenants import DEFAULT_TENANT
 
 JSON_STARTS = ("{", "[", '"')
 

@@ -24,7 +24,7 @@ from pgbaton._client.subscribers import job_types_by_queue, with_subscribers
 from pgbaton._connection.policy import retry_delays
 from pgbaton._connection.transient import is_conflict, is_transient
 from pgbaton._runtime.system.restart import restart, run_reloading
-from pgbaton._startup import is_service
+from pgbaton._runtime.system.startup import is_service
 from pgbaton._util.text import printable, quoted, sentence
 from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
 from pgbaton.cli._figures import stats
@@ -109,7 +109,7 @@ def run(
         if reload and run_reloading():
             return
         found = load_worker(worker)
-    from pgbaton._worker_internals import WorkerInternals  # other commands need no event loop
+    from pgbaton.worker._internals import WorkerInternals  # other commands need no event loop
 
     inside = WorkerInternals(found)
     if is_service():

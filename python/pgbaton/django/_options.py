@@ -26,16 +26,16 @@ from pgbaton._serde.arguments import (
     with_tenant,
     wrong_type,
 )
-from pgbaton._task_options import (
+from pgbaton._util.text import quoted
+from pgbaton.schedules import Schedules, schedules_of
+from pgbaton.tasks import computed_headers, computed_key, names_for, scoped, signature_of
+from pgbaton.tasks._options import (
     HANDLER_DEFAULTS,
     HandlerOptions,
     Headers,
     check_handler_options,
     checked_job_options,
 )
-from pgbaton._util.text import quoted
-from pgbaton.schedules import Schedules, schedules_of
-from pgbaton.tasks import computed_headers, computed_key, names_for, scoped, signature_of
 from pgbaton.worker import check_process
 
 Key = Name | Callable[..., Any]

@@ -20,7 +20,6 @@ from pgbaton._runtime.handlers.hooks import Failure
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._serde.arguments import argument
 from pgbaton._util.safe_log import SafeLog
-from pgbaton._worker_internals import WorkerInternals
 from pgbaton.django._connections import (
     close_connections,
     dsn_of,
@@ -41,6 +40,7 @@ from pgbaton.django.tasks import PgbatonBackend, is_unknown
 from pgbaton.schedules import add_timer, schedules_of
 from pgbaton.tasks import signature_of
 from pgbaton.worker import Worker
+from pgbaton.worker._internals import WorkerInternals
 
 log = SafeLog(logging.getLogger("pgbaton.django"))
 

@@ -38,7 +38,6 @@ from pgbaton._runtime.handlers.stacks import task_locator
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import Fail, Failed, Snooze, of_error
 from pgbaton._serde.arguments import DEADLINE, NewJob, checked_iterable, result_value
-from pgbaton._task_options import HANDLER_DEFAULTS
 from pgbaton._util.safe_log import SafeLog
 from pgbaton._util.text import quoted
 from pgbaton.django._connections import client, migrate_command, problem_of, savepoint
@@ -58,6 +57,7 @@ from pgbaton.errors import InvalidState, UnknownJob
 from pgbaton.models import ClaimedJob, JobAttempt, JobInfo, JobState
 from pgbaton.schedules import Schedules
 from pgbaton.tasks import BadArguments, signature_of
+from pgbaton.tasks._options import HANDLER_DEFAULTS
 
 __all__ = ["PgbatonBackend", "PgbatonTask", "task"]
 

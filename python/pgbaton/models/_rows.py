@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any
 
-from pgbaton._tenants import tenant_of
+from pgbaton.models._tenants import tenant_of
 
 
 class QueuePolicy(StrEnum):

@@ -24,9 +24,9 @@ from pyspark.sql.types import (
     VariantType,
 )
 
-from pgbaton import _tenants
 from pgbaton._serde.arguments import argument, instant
 from pgbaton._util.text import quoted
+from pgbaton.models import _tenants
 from pgbaton.spark._input_order import input_order, sorted_by
 from pgbaton.spark._order import OrderCheck, SortKey
 from pgbaton.spark._row_errors import refusal

@@ -39,7 +39,6 @@ from pgbaton._runtime.reporting.translation import (
     report_of,
 )
 from pgbaton._runtime.shared.log import EventLog
-from pgbaton._worker_internals import WorkerInternals
 from pgbaton.errors import InvalidState, LeaseLost, UnknownJob
 from pgbaton.models import Exchange, JobState, ReportedJob
 from pgbaton.schedules import Declaration
@@ -47,6 +46,7 @@ from pgbaton.testing import _database, _periodic
 from pgbaton.testing._progress import StoredProgress
 from pgbaton.testing._target import Target
 from pgbaton.worker import Worker
+from pgbaton.worker._internals import WorkerInternals
 
 WORKER_ID = "pgbaton.testing"
 MAX_EMPTY_CLAIMS = 100

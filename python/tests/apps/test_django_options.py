@@ -94,7 +94,7 @@ def test_django_takes_each_option_of_a_plain_task(site):
 
 
 def test_the_options_of_a_worker_are_those_of_a_task():
-    from pgbaton._task_options import HANDLER_DEFAULTS
+    from pgbaton.tasks._options import HANDLER_DEFAULTS
 
     parameters = inspect.signature(pgbaton.Worker.handler).parameters.values()
     assert {p.name: p.default for p in parameters if p.kind is p.KEYWORD_ONLY} == HANDLER_DEFAULTS

@@ -94,7 +94,7 @@ def test_the_other_checkout_runs_its_own_package(tmp_path, capsys):
     for folder in ("functions", "migrations", "sql"):
         (tmp_path / folder).symlink_to(root / folder)
     package = shutil.copytree(root / "python" / "pgbaton", tmp_path / "python" / "pgbaton")
-    with (package / "worker.py").open("a") as module:
+    with (package / "worker" / "__init__.py").open("a") as module:
         module.write("\nWorker.run = lambda self: None\n")
     assert compare.main(["--cells", "^idle/pgbaton$", "--against", str(tmp_path), *SHORT]) == 1
     output = capsys.readouterr().out

@@ -115,7 +115,7 @@ def test_the_other_checkout_runs_its_own_package(
     for folder in ("functions", "migrations", "sql"):
         (tmp_path / folder).symlink_to(root / folder)
     package = shutil.copytree(root / "python" / "pgbaton", tmp_path / "python" / "pgbaton")
-    with (package / "worker.py").open("a") as module:
+    with (package / "worker" / "__init__.py").open("a") as module:
         module.write("\nWorker.run = lambda self: None\n")
     assert compare.main(arguments) == 1
     output = capsys.readouterr().out

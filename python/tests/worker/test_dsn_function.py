@@ -10,7 +10,7 @@ from pgbaton import AsyncClient, Client, Worker
 from pgbaton._connection import policy
 from pgbaton._runtime.shared import database
 from pgbaton._runtime.shared.log import EventLog
-from pgbaton._worker_internals import WorkerInternals
+from pgbaton.worker._internals import WorkerInternals
 
 
 def sealed():

@@ -100,7 +100,7 @@ def removes(worker, client, conn):
 def test_a_rollback_continues_despite_a_leftover_job(
     dsn, client, conn, monkeypatch, caplog, change, reason
 ):
-    monkeypatch.setattr("pgbaton._leftovers.RECHECK_SECONDS", 0.05)
+    monkeypatch.setattr("pgbaton.worker._leftovers.RECHECK_SECONDS", 0.05)
     seen = SimpleQueue()
 
     @task("orders", "sync", key=lambda: "k", schedule=Schedule(SECOND, name="s"))

@@ -11,8 +11,8 @@ from workers import running, wait_for_state, wait_until
 
 from pgbaton import Client, Snooze, Worker, current_job, task
 from pgbaton._runtime.execution.pace import Pace
-from pgbaton._worker_internals import WorkerInternals
 from pgbaton.testing import run_jobs
+from pgbaton.worker._internals import WorkerInternals
 
 RUNNERS = {
     "worker": lambda client, worker: worker.run(burst=True),

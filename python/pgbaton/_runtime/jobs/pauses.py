@@ -10,8 +10,8 @@ from threading import Lock
 from weakref import WeakSet
 
 from pgbaton._runtime.outcomes import Outcome, Released
-from pgbaton._tenants import DEFAULT_TENANT
 from pgbaton.models import ClaimedJob
+from pgbaton.models._tenants import DEFAULT_TENANT
 
 Scope = tuple[str, str | None]
 """A queue, and one of its tenants or None for all."""

@@ -17,7 +17,12 @@ from typing import NoReturn
 from pgbaton._runtime import timing
 from pgbaton._runtime.system import process_end
 from pgbaton._runtime.system.output import flush_files
-from pgbaton._startup import RESTARTED, ignore_stops, original_directory, original_environment
+from pgbaton._runtime.system.startup import (
+    RESTARTED,
+    ignore_stops,
+    original_directory,
+    original_environment,
+)
 from pgbaton._util.extras import extra
 from pgbaton._util.safe_log import SafeLog
 from pgbaton._util.signals import STOP_SIGNALS, StopHandler, is_main_thread, is_stop_requested

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any
 from pyspark.sql import DataFrame
 from pyspark.sql import functions as F
 
-from pgbaton import _tenants
 from pgbaton._util.text import quoted
+from pgbaton.models import _tenants
 from pgbaton.spark._errors import Refusal
 from pgbaton.spark._map.columns import FAULT, ID, KEY, PAYLOAD, job_values
 

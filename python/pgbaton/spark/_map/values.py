@@ -9,8 +9,8 @@ from typing import Any
 
 from pyspark.sql.types import ArrayType, DataType, MapType, StructType, VariantType
 
-from pgbaton import _tenants
 from pgbaton._util.text import quoted
+from pgbaton.models import _tenants
 from pgbaton.spark._map.answers import Connection
 
 JOB = "select payload::text, singleton_key, tags from pgbaton.jobs where id = %s"

@@ -10,13 +10,13 @@ import psycopg
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
 from pgbaton._runtime.system.restart import restart, run_reloading
-from pgbaton._startup import is_service
+from pgbaton._runtime.system.startup import is_service
 from pgbaton._util.extras import MissingExtra
 from pgbaton._util.text import printable, sentence
-from pgbaton._worker_internals import WorkerInternals
 from pgbaton.django._connections import migrate_command, what_to_run
 from pgbaton.django._worker import backend_of, make_worker
 from pgbaton.errors import IncompatibleServer, UnknownQueue
+from pgbaton.worker._internals import WorkerInternals
 
 # Options of Worker. One that is not given comes from OPTIONS["worker_options"].
 NUMBERS = {

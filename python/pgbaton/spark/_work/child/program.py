@@ -28,7 +28,6 @@ from pgbaton._runtime.supervisor import Supervisor
 from pgbaton._runtime.system import process_end
 from pgbaton._runtime.system.output import buffer_by_line, flush_output
 from pgbaton._runtime.system.restart import finalize
-from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.child.lifespan import Lifespan, NoContext
 from pgbaton.spark._work.child.meter import Meter
 from pgbaton.spark._work.child.mistakes import Mistakes
@@ -42,6 +41,7 @@ from pgbaton.spark._work.shared.shipping import Accumulators
 from pgbaton.spark._work.shared.spec import WorkerSpec
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
+from pgbaton.worker._internals import WorkerInternals
 
 SAMPLE_SECONDS = 0.1
 THREAD_SECONDS = 10.0

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 
-from pgbaton._tenants import tenant_of
 from pgbaton._util.text import quoted
 from pgbaton.models import JobProgress, JobStatus
+from pgbaton.models._tenants import tenant_of
 from pgbaton.spark._remaining import UNFINISHED, excerpt
 from pgbaton.spark._work.shared.plan import Plan
 from pgbaton.spark._work.shared.protocol import CRASH

@@ -17,12 +17,12 @@ from pgbaton._connection.policy import Dsn
 from pgbaton._runtime.claiming.subscriptions import list_options
 from pgbaton._runtime.handlers.batch import jobs_per_slot
 from pgbaton._runtime.handlers.hooks import is_asynchronous
-from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.shared.plan import Capacities
 from pgbaton.spark._work.shared.shipping import is_importable
 from pgbaton.spark._work.values.worker import REMOVED, Caller, Rows, SparkWorker
 from pgbaton.tasks import Task, copy_of
 from pgbaton.worker import Worker
+from pgbaton.worker._internals import WorkerInternals
 
 ONE_AT_A_TIME = {
     "capacity": 1,

@@ -16,12 +16,12 @@ from pgbaton._runtime.handlers.coding import Coding, refuse_result, set_payload
 from pgbaton._runtime.jobs.run import RunningJob
 from pgbaton._runtime.outcomes import NOT_AWAITED, Fail, Retry
 from pgbaton._serde.json_text import JsonText
-from pgbaton._worker_internals import WorkerInternals
 from pgbaton.spark._work.values.list_keys import check_keys, prepare_list
 from pgbaton.spark._work.values.payloads import DecimalLoader, ExactLoader, Mismatch, typed
 from pgbaton.spark._work.values.results import encoded, frame_as_dict, result_text
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
+from pgbaton.worker._internals import WorkerInternals
 
 Caller = Callable[[Callable[[Any], Any], Any], Any]
 """Calls a plain handler with its job."""

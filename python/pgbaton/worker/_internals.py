@@ -8,7 +8,6 @@ from datetime import timedelta
 from typing import Any
 
 from pgbaton._connection.policy import Dsn
-from pgbaton._leftovers import ArgumentCheck
 from pgbaton._runtime.handlers.coding import Coding
 from pgbaton._runtime.handlers.hooks import Hooks
 from pgbaton._runtime.handlers.routing import Handlers
@@ -19,6 +18,7 @@ from pgbaton._runtime.supervisor import Supervisor
 from pgbaton.schedules import Declaration
 from pgbaton.tasks import Task
 from pgbaton.worker import Worker
+from pgbaton.worker._leftovers import ArgumentCheck
 
 
 class WorkerInternals:

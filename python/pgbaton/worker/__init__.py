@@ -17,7 +17,6 @@ from typing import Any
 
 from pgbaton._client.exact_numbers import add_reader
 from pgbaton._connection.policy import Dsn, check_dsn
-from pgbaton._leftovers import ArgumentCheck, Code, leftover_checks
 from pgbaton._runtime.handlers.application import run_loop, woken_by_signals
 from pgbaton._runtime.handlers.batch import BatchFunction
 from pgbaton._runtime.handlers.coding import Coding, Decode
@@ -53,6 +52,7 @@ from pgbaton._util.greenlets import is_patched
 from pgbaton._util.signals import handling_stops, is_main_thread
 from pgbaton.schedules import add_timer
 from pgbaton.tasks import Task, can_be_found
+from pgbaton.worker._leftovers import ArgumentCheck, Code, leftover_checks
 
 __all__ = [
     "Cancelled",

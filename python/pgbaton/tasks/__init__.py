@@ -41,17 +41,17 @@ from pgbaton._serde.arguments import (
 )
 from pgbaton._serde.codec import DEFAULT_CODEC, Codec
 from pgbaton._serde.round_trip import HEADER, Metadata, loaded, metadata_of, stored, with_metadata
-from pgbaton._task_names import reserve_default_name
-from pgbaton._task_options import (
+from pgbaton._util.text import quoted
+from pgbaton.models import ClaimedJob
+from pgbaton.results import JobHandle, check_token, header_of
+from pgbaton.schedules import Schedule, Schedules, schedules_of
+from pgbaton.tasks._names import reserve_default_name
+from pgbaton.tasks._options import (
     HandlerOptions,
     TaskOptions,
     check_handler_options,
     checked_job_options,
 )
-from pgbaton._util.text import quoted
-from pgbaton.models import ClaimedJob
-from pgbaton.results import JobHandle, check_token, header_of
-from pgbaton.schedules import Schedule, Schedules, schedules_of
 
 __all__ = ["BadArguments", "Codec", "JobOptions", "Task", "task"]
 
