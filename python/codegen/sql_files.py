@@ -67,7 +67,12 @@ class Function:
 
 @cache
 def functions() -> dict[str, Function]:
-    files = [file for name in FOLDERS for file in sorted(ROOT.glob(f"functions/{name}/*.sql"))]
+    """Also those in functions/package, which the package calls through the client."""
+    files = [
+        file
+        for name in FOLDERS
+        for file in sorted(ROOT.glob(f"functions/**/{name}/*.sql"), key=lambda file: file.name)
+    ]
     return {file.stem: _function(file) for file in files}
 
 

@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import cast
 
 import griffe
-from reference_contents import CONTENTS, sql_audiences, sql_sections
+from codegen import sql_files
+from reference_contents import CONTENTS, sql_sections
 
 ROOT = Path(__file__).resolve().parents[2]
 INTRO = """\
@@ -140,8 +141,7 @@ def describe(member: Member, path: str, level: int) -> Iterator[str]:
     yield from text[1:]
     if member.name == "Client":
         yield "[Client methods](#client-methods) lists the calls to the database."
-        in_sql = sql_audiences()
-        members = [m for m in members if m.name not in in_sql]
+        members = [m for m in members if m.name not in sql_files.functions()]
     if bases := list(filter(is_exported, cast(griffe.Class, member).mro())):
         yield f"Extends `{bases[0].name}`."
     is_record = "dataclass" in member.labels or not init
@@ -178,8 +178,8 @@ def method_tables(client: Member) -> Iterator[str]:
     methods = {member.name: cast(griffe.Function, member) for member in members_of(client)}
     for title, (about, names) in sql_sections().items():
         heading = f"### {title}\n\n{about}".strip()
-        rows = [method_row(methods[name]) for name in names if name in methods]
-        yield "\n".join([heading, "", "| Method | Purpose |", "|---|---|", *rows])
+        if rows := [method_row(methods[name]) for name in names if name in methods]:
+            yield "\n".join([heading, "", "| Method | Purpose |", "|---|---|", *rows])
 
 
 def method_row(method: griffe.Function) -> str:
@@ -203,8 +203,7 @@ def page() -> str:
     parts = [INTRO]
     for name in CONTENTS["python"]:
         parts += describe(find(name), f"pgbaton.{name}", 3)
-    *usual, superseded, plumbing = method_tables(find("Client"))
-    parts += [METHODS, *usual]
+    parts += [METHODS, *method_tables(find("Client"))]
     results = {member.name for path in RESULTS.values() for member in public(find(path))}
     others = (member for member in public(package) if member.name not in results)
     parts += section("Other classes and functions", "pgbaton", others)
@@ -212,7 +211,6 @@ def page() -> str:
     parts += section("Installation", "pgbaton.install", installer)
     for title, path in (MODULES | RESULTS).items():
         parts += section(title, path, public(find(path)))
-    parts += ["## Superseded methods and plumbing", superseded, plumbing]
     return "\n\n".join(parts) + "\n"
 
 

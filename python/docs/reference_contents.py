@@ -14,27 +14,28 @@ TITLES = {
     "worker": "Working",
     "operator": "Operating",
     "monitor": "Watching",
+    "spark": "Runs of Spark",
 }
 SUPERSEDED = "These remain supported, but another call does the same and more."
-PLUMBING = "pgbaton's own workers and Spark call these. An application rarely needs them."
 
 
 def sql_audiences() -> dict[str, str]:
-    """The folder of each public function."""
+    """The folder of each function in the manual."""
     files = _assemble.function_files(_assemble.source_root())
-    found = {file.stem: _assemble.audience_of(file) for file in files}
-    return {name: audience for name, audience in found.items() if audience != "internal"}
+    return {
+        file.stem: file.parent.name
+        for file in files
+        if file.parents[1].name == "functions" and not file.stem.startswith("_")
+    }
 
 
 def sql_sections() -> dict[str, tuple[str, list[str]]]:
     """By title, a section's introduction and functions. Each public function is in one."""
     left = sql_audiences()
-    for name in [*CONTENTS["sql"], *CONTENTS["superseded"], *CONTENTS["plumbing"]]:
+    for name in [*CONTENTS["sql"], *CONTENTS["superseded"]]:
         del left[name]
     sections = {"Essential calls": ("", list(CONTENTS["sql"]))}
     for audience, title in TITLES.items():
         sections[title] = ("", [name for name in left if left[name] == audience])
-    others = [name for name in left if left[name] not in TITLES]
     sections["Superseded calls"] = (SUPERSEDED, list(CONTENTS["superseded"]))
-    sections["Plumbing"] = (PLUMBING, sorted(CONTENTS["plumbing"] + others))
     return sections

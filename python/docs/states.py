@@ -241,7 +241,7 @@ def moves() -> set[tuple[str, str]]:
 
 def who_calls(name: str) -> str:
     """By the folder of the function."""
-    [file] = ROOT.glob(f"functions/*/{name}.sql")
+    [file] = ROOT.glob(f"functions/**/{name}.sql")
     return file.parent.name
 
 

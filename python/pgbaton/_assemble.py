@@ -26,6 +26,8 @@ ROLES_OF = {
     "stream": "pgbaton_monitor",
     "spark": "pgbaton_producer",
 }
+# The folder of the functions that only this package calls, by audience. The manual leaves them out.
+PACKAGE = "package"
 # Every version of the extension updates to this one by an empty script, and from it by the upgrade.
 ANY_VERSION = "any"
 # Starts each transaction that installs or upgrades: a second one waits, then sees the first's work.
@@ -140,7 +142,8 @@ def function_files(root: Path) -> list[Path]:
 
     Within an audience they may be grouped into modules, which change nothing here.
     """
-    folders = [root / "functions" / audience for audience in ROLES_OF]
+    tops = (root / "functions", root / "functions" / PACKAGE)
+    folders = [top / audience for audience in ROLES_OF for top in tops]
     files = [f for folder in folders for f in sorted(folder.rglob("*.sql"), key=_name_of)]
     for file in files:
         names = _CREATE.findall(_read(file))
@@ -155,8 +158,8 @@ def function_files(root: Path) -> list[Path]:
 
 
 def audience_of(file: Path) -> str:
-    """The top folder, which says who may call it."""
-    return next(folder.name for folder in file.parents if folder.parent.name == "functions")
+    """The folder that says who may call it."""
+    return next(f.name for f in file.parents if f.parent.name in ("functions", PACKAGE))
 
 
 def _name_of(file: Path) -> str:

@@ -637,7 +637,7 @@ def test_each_call_of_producers_and_workers_is_counted() -> None:
     }
     assert all(name in counted for calls in GROWS.values() for name in calls)
     for audience in ("producer", "worker"):
-        named = {path.stem for path in (FUNCTIONS / audience).glob("*.sql")}
+        named = {path.stem for path in FUNCTIONS.glob(f"**/{audience}/*.sql")}
         assert named <= counted | set(NOT_COUNTED)
 
 

@@ -222,7 +222,7 @@ ALONE = {
 def test_every_producer_and_worker_call_is_covered() -> None:
     named = set(ALONE) | {name.split(",")[0] for name in CALLS}
     for audience in ("producer", "worker"):
-        assert {path.stem for path in (FUNCTIONS / audience).glob("*.sql")} <= named
+        assert {path.stem for path in FUNCTIONS.glob(f"**/{audience}/*.sql")} <= named
 
 
 @pytest.fixture(params=POLICIES)
