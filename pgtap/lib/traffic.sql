@@ -1,4 +1,4 @@
--- Traffic on the test clock, for the figures by job type and the outliers.
+-- Traffic on the test clock, for the figures by job type and worker.
 \ir internals.sql
 
 -- Enqueues and runs jobs one after the other. Each waits for `wait`, runs for `run`, and fails if there is an error.
@@ -26,16 +26,3 @@ $$;
 -- The times from since to until, one step apart.
 create function tap.every(step interval, since timestamptz, until timestamptz)
 returns timestamptz[] language sql as $$ select array(select generate_series(since, until, step)) $$;
-
--- The findings on job types and workers that behave unusually.
-create view tap.outlier as
-select f.*, concat_ws(' ', f.headline || '.', f.cause, f.error, f.detail, f.advice) as said
-from pgbaton.findings() as f
-where
-    f.kind in ('failing worker', 'failures', 'lost leases', 'slower')
-    or f.kind = 'stopped' and f.severity <> 'info';
-
-create function tap.outliers() returns text language sql as $$
-    select coalesce(string_agg(o.line, ', ' order by o.line), '')
-    from (select concat_ws(' ', kind, subject ->> 'job_type', subject ->> 'worker_id') from tap.outlier) as o (line)
-$$;

@@ -1,4 +1,4 @@
-"""job types, worker stats, doctor's outliers, ready waits and locked keys."""
+"""job types, worker stats, ready waits and locked keys."""
 
 import re
 import shlex

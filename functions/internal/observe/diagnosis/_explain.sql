@@ -11,7 +11,7 @@ begin
     return query
     with explanations as materialized (
         select e.* from pgbaton._explain_waits(findings, queue_ids, attempts, at) as e
-        where exists (select from unnest(findings) as f where f.subject ?| '{hold,slots}' or f.kind = 'slower')
+        where exists (select from unnest(findings) as f where f.subject ?| '{hold,slots}')
         union all
         select e.* from pgbaton._explain_failures(findings, attempts, at) as e
     )

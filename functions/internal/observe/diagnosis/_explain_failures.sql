@@ -17,13 +17,13 @@ declare
 begin
     for v_finding in
         select
-            f.*, q.id as queue_id, q.is_paused, f.kind in ('failures', 'failure rate')
+            f.*, q.id as queue_id, q.is_paused, f.kind = 'failures'
             and row_number() over (partition by f.kind order by f.ordinality) <= 10 as is_compared
         from unnest(findings) with ordinality as f
         left join lateral (select n.* from pgbaton.queue as n where n.name = f.queue offset 0) as q on true
         where f.kind in (
-            'failures', 'failure rate', 'retries', 'failing worker', 'tenant failures', 'dead letters', 'blocked keys',
-            'expired after failing', 'lost leases', 'silent worker'
+            'failures', 'retries', 'tenant failures', 'dead letters', 'blocked keys', 'expired after failing',
+            'lost leases', 'silent worker'
         )
     loop
         select v_finding.ordinality, null, null, null, null::jsonb, v_finding.error, false
@@ -31,14 +31,14 @@ begin
         if v_finding.is_compared then
             v_failed := array(
                 select a from unnest(attempts) as a
-                where a.outcome in ('failed', 'lost') and (a.queue_id = v_finding.queue_id) is not false
+                where a.outcome in ('failed', 'lost') and a.queue_id = v_finding.queue_id
                     and (a.job_type = v_finding.subject ->> 'job_type') is not false
-                    and a.ended_at >= coalesce(v_finding.since, at - interval '30 minutes')
+                    and a.ended_at >= v_finding.since
                 order by a.ended_at desc
             );
             v_scope := pgbaton._narrowest(v_failed, array(
                 select a from unnest(attempts) as a
-                where a.outcome = 'completed' and (a.queue_id = v_finding.queue_id) is not false
+                where a.outcome = 'completed' and a.queue_id = v_finding.queue_id
             ), at);
             cause := nullif(concat_ws(' ', case
                 when v_scope.scope = 'job' then format('Most failures are of job %s.', v_scope.name)

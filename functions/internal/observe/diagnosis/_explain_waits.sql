@@ -23,7 +23,7 @@ begin
                 or f.subject ? 'slots' as lacks_slots
             from unnest(findings) with ordinality as f
             cross join lateral (select n.id from pgbaton.queue as n where n.name = f.queue offset 0) as q
-            where f.kind in ('no worker', 'backlog', 'limit', 'long job', 'slower', 'flood')
+            where f.kind in ('no worker', 'backlog', 'limit', 'long job')
         )
         select
             coalesce(s.ids, array[f.queue_id]) as ids, array_agg(f.ordinality) as numbers,
@@ -58,9 +58,7 @@ begin
                     from pgbaton._explain_absence(v_finding.queue_id, v_finding.subject ->> 'job_type', attempts, at)
                         as e;
                 end if;
-            elsif v_finding.lacks_slots or v_finding.kind = v_load.label
-                or v_finding.kind = 'slower' and (v_load.label is null or v_load.label = 'long job')
-            then
+            elsif v_finding.lacks_slots or v_finding.kind = v_load.label then
                 incident := 'load ' || v_group.ids[1];
                 is_urgent := v_finding.kind = 'long job';
                 if v_finding.lacks_slots or is_urgent then

@@ -31,8 +31,6 @@ as $$
             'in a row end it, and so does a pause.'),
         ('no worker', 'critical', true, 'waiting', null, null,
             'No worker takes jobs that are due. It alerts after the queue''s `longest_wait`.'),
-        ('failing worker', 'critical', false, null, null, null,
-            'Half of the attempts fail on one worker, while its peers succeed.'),
         ('silent worker', 'critical', false, null, null, null,
             'A worker holds jobs, and has sent no heartbeat for two minutes.'),
         ('expired after failing', 'warning', false, 'undone', null, null,
@@ -42,14 +40,6 @@ as $$
         ('paused queue', 'critical', false, 'waiting', null, null,
             'Jobs wait in a paused queue. It alerts after an hour, or after the queue''s own `longest_wait` if it '
             'has one.'),
-        ('removed jobs', 'warning', false, null, null, null,
-            'In the last hour, at least ten jobs of a type and half of those that ended were cancelled, replaced or '
-            'removed, at three times the earlier share.'),
-        ('flood', 'warning', false, null, null, null,
-            'The last hour had at least 50 jobs of a type and five times its earlier peak, or its producer has begun '
-            'to send each payload several times.'),
-        ('postponed', 'warning', false, null, null, '{delayed keys}',
-            'A type whose jobs used to start immediately now gets a delay of over 15 minutes.'),
         ('long job', 'warning', false, 'blocking', null, null,
             'A job has run for `longest_wait`, or every slot has been held for a minute and ten times as long as '
             'usual. It alerts once the next job of its key has waited for the queue''s `longest_wait`.'),
@@ -65,9 +55,6 @@ as $$
             'A schedule is overdue, or its last job was refused.'),
         ('tenant failures', 'warning', false, null, null, null,
             'Every attempt of a tenant has failed for `longest_wait`, on at least three jobs.'),
-        ('failure rate', 'warning', false, null, null, '{failures,past failures,failing worker,tenant failures}',
-            'One attempt in seven of a queue failed in the last half hour, or one in four of a type, far more than '
-            'earlier.'),
         ('timed pause', 'warning', false, null, null, null,
             'A timed pause of a queue or tenant holds jobs, and is longer than `longest_wait`.'),
         ('paused key', 'warning', false, null, null, null,
@@ -79,12 +66,7 @@ as $$
         ('skipped runs', 'warning', false, null, null, null,
             'The runs of a schedule are left out, because an older job has their key.'),
         ('stopped', 'warning', false, null, null, null,
-            'A job type that usually arrives steadily has had no new job for at least 15 minutes.'),
-        ('recent change', 'info', false, null, null, null,
-            'A setting, limit or schedule was changed, a grant revoked, a queue dropped or jobs erased in the last '
-            'two hours. Only operators see it.'),
-        ('slower', 'warning', false, null, null, null,
-            'The last 15 jobs of a type took three times as long as usual.'),
+            'A job type that usually arrives steadily has had no job for at least 15 minutes.'),
         ('expired', 'info', false, null, null, null,
             'Jobs missed their deadline in the last day, without having failed.'),
         ('stale workers', null, null, null, 'list_workers', '{silent worker}',
@@ -121,7 +103,7 @@ as $$
             'The parameter `pgbaton.longest_wait` is not a positive interval.'),
         ('past failures', 'info', false, null, null, null,
             'As `failures`, but the latest attempts succeed.'),
-        ('retries', 'info', false, null, null, '{failures,failing worker}',
+        ('retries', 'info', false, null, null, '{failures}',
             'Jobs are being retried.'),
         ('paused schedule', 'info', false, null, null, null,
             'A disabled schedule has begun to miss runs in the last week.'),

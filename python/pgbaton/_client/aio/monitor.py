@@ -192,7 +192,7 @@ class MonitorCalls(Caller):
         first.
 
         It covers health() and retry_causes(), and reads what they read, a sample of the last two
-        weeks' attempts and the latest audit entries. docs/monitoring.md lists the kinds.
+        weeks' attempts and the latest changes. docs/monitoring.md lists the kinds.
 
         severity: critical if work has stopped or is being lost, warning if it needs a look, and
         otherwise info. For the kind check, it is the status of that check.

@@ -71,10 +71,8 @@ const ACTIONS = {
 // By kind: what else helps.
 const ofType = ({ queue, subject: { job_type: type } }) => type !== undefined && jobsLink({ queue, job_type: type });
 const EXTRAS = {
-  "failing worker": ({ queue }) => link("list_workers", "Figures by worker", "workers", queue),
   failures: ({ queue }, latest) => latest().queues.rows?.some((row) => row.queue === queue && !row.is_paused) && ACTIONS.pause_queue({ queue }),
   "no worker": ofType,
-  slower: ofType,
   stopped: ofType,
 };
 

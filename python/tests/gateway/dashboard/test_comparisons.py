@@ -1,11 +1,11 @@
-"""Figures by job type and worker, outliers and lost attempts, in Chromium."""
+"""Figures by job type and worker and lost attempts, in Chromium."""
 
 import re
 from types import SimpleNamespace
 
 import pytest
 from browser import filters, go, opened
-from incident import BROKEN, ERROR, QUEUE, SLOW, stage_incident
+from incident import BROKEN, QUEUE, SLOW, stage_incident
 from playwright.sync_api import expect
 from serving import QUICK, database, serving
 
@@ -34,10 +34,8 @@ def cell(view, name, label):
     return view.locator("tbody tr", has_text=name).locator(f'[data-label="{label}"]')
 
 
-def test_home_leads_to_the_slower_type_and_its_jobs(page):
-    page.locator("#health li", has_text="instead of").get_by_role("link", name="Figures").click()
-    view = page.locator("#types")
-    expect(view.locator("tbody th > a")).to_have_text([SLOW])
+def test_a_slower_type_is_marked_and_leads_to_its_jobs(page):
+    view = job_types(page)
     expect(cell(view, SLOW, "Mean run time")).to_have_text("▲10 s was 1 s")
     expect(cell(view, SLOW, "Completed")).to_have_text("15 was 20")
     view.get_by_label("Compare with").select_option("a day earlier")
@@ -49,10 +47,8 @@ def test_home_leads_to_the_slower_type_and_its_jobs(page):
 
 
 @pytest.mark.slow
-def test_home_leads_to_the_failing_worker(page):
-    note = page.locator("#health li", has_text=BROKEN)
-    expect(note).to_contain_text(ERROR)
-    note.get_by_role("link", name="Figures").click()
+def test_a_failing_worker_is_marked(page):
+    go(page, "workers")
     view = page.locator("#outcomes")
     expect(cell(view, BROKEN, "Failed attempts")).to_have_text("▲12 was 0")
     expect(cell(view, "gone", "Lost leases")).to_have_text("1 was 0")

@@ -44,8 +44,8 @@ create function hold(queue text) returns void language sql as $$
     select count(*) from claim_job_batch('w', array[queue], batch_size => 1, lease => '1 day') $$;
 create function steady() returns void language plpgsql as $$
 begin
-    for i in 1..18 loop
-        perform elapse('10 minutes'), add('q', 3), work('q');
+    for i in 1..20 loop
+        perform elapse('2 minutes'), add('q', 1), work('q');
     end loop;
 end $$;
 create function cancel_all(queue text) returns void language sql as $$
@@ -132,16 +132,10 @@ ALERTS = {
 """By kind: calls that stop just short of the alert, those that begin it, and those that end it."""
 
 NOTES = {
-    "failing worker": "add('q', 10), fail('q', 'bad'), add('q', 10), work('q')",
     "silent worker": "add('q', 1), beat(), hold('q'), elapse('3 minutes')",
-    "removed jobs": "add('q', 10), cancel_all('q')",
-    "flood": "steady(), add('q', 90)",
-    "postponed": "steady(), skip('40 minutes'), (select count(enqueue_job('q', job_type => 'post',"
-    " delay => '9 hours')) from generate_series(1, 3))",
     "tenant failures": "set_tenant_mode('q'), (select count(enqueue_job('q', tags => '{tenant:a}'))"
     " from generate_series(1, 3)), fail('q'), elapse('16 minutes'), fail('q'), skip('1 s'),"
     " add('q', 1, ''), work('q')",
-    "failure rate": "add('q', 20), fail('q'), elapse('1 minute'), add('q', 99), work('q')",
     "timed pause": """add('q', 1), work('q', '{"outcome": "deferred", "run_in": "1 hour","""
     """ "pause": "queue"}'), add('q', 1)""",
     "paused key": "add('f', 1), pause_key('f', 'k')",
@@ -151,9 +145,6 @@ NOTES = {
     "skipped runs": "create_queue('one', 'exclusive'), enqueue_job('one'),"
     " create_schedule('often', 'one', '* * * * *'), elapse('16 minutes')",
     "stopped": "steady(), skip('40 minutes')",
-    "recent change": "elapse('2 hours'), update_queue('q', lease => '1 hour')",
-    "slower": "(select count(concat(add('q', 1), work('q', run => make_interval(secs => s))))"
-    " from unnest(array_fill(1, '{30}') || array_fill(9, '{15}')) as s)",
     "expired": "enqueue_job('q', expires_in => '1 s'), elapse('1 minute')",
     "stale workers": "add('q', 1), beat(), hold('q'), skip('2 days')",
     "ended leases": "add('q', 1), hold('q'), skip('2 days')",
