@@ -31,5 +31,5 @@ as $$ select tap.set_now(pgbaton._now() + step) $$;
 -- Lets a queue of any policy accept keys and tenants, as labels where they have no effect.
 create or replace function tap.take_labels(queue text) returns void language sql as $$
     select pgbaton.set_fifo_mode($1, false) from pgbaton.list_queues() as l where l.queue = $1 and l.policy = 'standard';
-    select pgbaton.set_tenant_mode($1, false) from pgbaton.get_tenant_mode($1) as m where m.ignores_tenants;
+    select pgbaton.set_tenant_mode($1, false) from pgbaton.get_queue($1) as m where not (m.has_tenants or m.tenants_are_labels);
 $$;

@@ -157,7 +157,7 @@ VALUES = {
     "why_key_locked": Value("str | None"),
     "worker_last_seen": Value("timedelta | None"),
 }
-ONE_ROW = {"get_tenant_mode", "last_progress"}
+ONE_ROW = {"last_progress"}
 """They return a table that always has one row."""
 EXCHANGES = {"claim_announced", "report_and_claim"}
 """_client/protocol.py sorts their rows into an Exchange."""
@@ -172,7 +172,6 @@ MODEL_NAMES = {
     "find_blocked_keys": "FoundJobs",
     "find_jobs": "FoundJobs",
     "first_deliveries": "FirstDelivery",
-    "get_tenant_mode": "TenantMode",
     "isolated_jobs": "IsolatedJob",
     "job_deadlines": "JobDeadline",
     "job_statuses": "JobStatus",

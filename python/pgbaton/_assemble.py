@@ -287,7 +287,9 @@ def _functions_by_role(functions: list[Path]) -> dict[str, list[str]]:
     by_role: dict[str, list[str]] = {role: [] for role in ROLES_OF.values() if role}
     for file in functions:
         if role := ROLES_OF[audience_of(file)]:
-            by_role[role].append(file.stem)
+            # Every kind of program needs get_queue, also under a role with grants of its own.
+            for one in by_role if file.stem == "get_queue" else [role]:
+                by_role[one].append(file.stem)
     return by_role
 
 

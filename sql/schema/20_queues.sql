@@ -128,16 +128,43 @@ create type pgbaton.queue_info as (
     longest_wait interval,
     max_lost_leases integer,
     keys_are_labels boolean,
-    tenants_are_labels boolean
+    tenants_are_labels boolean,
+    has_tenants boolean,
+    paused_until timestamptz,
+    tenant_max_running integer,
+    tenant_rate_count integer,
+    tenant_rate_interval interval,
+    max_running integer,
+    running bigint,
+    key_limit integer,
+    rate_count integer,
+    rate_interval interval,
+    rate_burst integer,
+    next_start_at timestamptz,
+    key_rate_count integer,
+    key_rate_interval interval,
+    key_rate_burst integer,
+    has_rate_limit boolean
 );
 comment on type pgbaton.queue_info is
-'A queue and its settings, as create_queue took them.
+'A queue: its settings as create_queue took them, its modes, and its limits as set_queue_limits took them.
 max_attempts: null is unlimited.
 dead_letter_retention: null is forever.
 longest_wait: null if that of the whole database applies.
 keys_are_labels: it is a standard queue that accepts keys, which have no effect; see set_fifo_mode.
 tenants_are_labels: it has no tenants but accepts them, without effect; see set_tenant_mode.
-May be null: max_attempts, backoff_schedule, dead_letter_retention, description, longest_wait, max_lost_leases.';
+has_tenants: its tenants take turns.
+paused_until: the end of a pause that a handler has put on the whole queue.
+tenant_max_running, tenant_rate_count, tenant_rate_interval: the limits of each tenant that has none of its own.
+running: currently leased jobs; null without max_running.
+rate_burst: rate_count if none was given.
+next_start_at: when the rate limit allows the next start; null if it does now, or if there is no rate limit.
+key_rate_count: starts of each key in any key_rate_interval.
+key_rate_burst: key_rate_count if none was given.
+has_rate_limit: the queue, each key or some tenant has a rate. A worker must then start each claimed job at most once.
+May be null: max_attempts, backoff_schedule, dead_letter_retention, description, longest_wait, max_lost_leases,
+paused_until, tenant_max_running, tenant_rate_count, tenant_rate_interval, max_running, running, key_limit, rate_count,
+rate_interval, rate_burst, next_start_at, key_rate_count, key_rate_interval, key_rate_burst.';
 
 create type pgbaton.subscription_info as (
     queue text,

@@ -81,26 +81,3 @@ comment on column pgbaton.key_start.starts is 'The starts that may still count a
 
 -- Maintenance: the rows whose interval has passed.
 create index key_start_last_at_idx on pgbaton.key_start (queue_id, last_at);
-
-create type pgbaton.queue_limits as (
-    queue text,
-    max_running integer,
-    running bigint,
-    key_limit integer,
-    rate_count integer,
-    rate_interval interval,
-    rate_burst integer,
-    next_start_at timestamptz,
-    key_rate_count integer,
-    key_rate_interval interval,
-    key_rate_burst integer
-);
-comment on type pgbaton.queue_limits is
-'The limits of a queue, as set_queue_limits took them, and how far they are used.
-running: currently leased jobs; null without max_running.
-rate_burst: rate_count if none was given.
-next_start_at: when the rate limit allows the next start; null if it does now, or if there is no rate limit.
-key_rate_count: starts of each key in any key_rate_interval.
-key_rate_burst: key_rate_count if none was given.
-May be null: max_running, running, key_limit, rate_count, rate_interval, rate_burst, next_start_at, key_rate_count,
-key_rate_interval, key_rate_burst.';

@@ -111,7 +111,7 @@ comment on column pgbaton.tenant_limit.tenant is 'Its tenant; empty for the defa
 comment on column pgbaton.tenant_limit.inherits_max_running is 'Whether max_running is a copy of the default''s.';
 comment on column pgbaton.tenant_limit.inherits_rate is 'Whether the rate is a copy of the default''s.';
 
--- has_rate_limit: whether any tenant has a rate.
+-- _has_tenant_rate: whether any tenant has a rate.
 create index tenant_limit_rate_idx on pgbaton.tenant_limit (queue_id) where rate_count is not null;
 
 create table pgbaton.tenant_usage (

@@ -5,10 +5,8 @@ do $$
 declare
     v_by_folder constant jsonb := '@grants@';
     v_other constant jsonb := '{
-        "pgbaton_producer": [
-            "version", "get_tenant_mode", "enqueue_inbox", "spark_inbox"
-        ],
-        "pgbaton_worker": ["version", "get_tenant_mode", "recover_stale_jobs", "runnable_jobs"],
+        "pgbaton_producer": ["version", "enqueue_inbox", "spark_inbox"],
+        "pgbaton_worker": ["version", "recover_stale_jobs", "runnable_jobs"],
         "pgbaton_monitor": ["live_jobs", "finished_jobs", "jobs", "long_blocked_keys"],
         "pgbaton_operator": ["version"]
     }';

@@ -78,8 +78,7 @@ def hint_at_other_pauses(client: Client, queue: str, resumed: str) -> None:
     """After a queue, key or tenant (`resumed`) was resumed: what is still paused."""
     with suppress(NotPermitted):  # the role may operate the queue, but not monitor it
         if resumed != "queue" and (
-            client.get_tenant_mode(queue).paused_until
-            or any(one.is_paused for one in client.list_queues() if one.queue == queue)
+            (info := client.get_queue(queue)).is_paused or info.paused_until
         ):
             say(f"hint: The whole queue is paused; use {suggested('queue resume', queue)}.")
         if resumed == "queue" and client.list_paused_keys(queue, 1):

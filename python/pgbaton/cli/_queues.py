@@ -9,7 +9,6 @@ from typing import Annotated, Any
 import typer
 
 from pgbaton._util.text import quoted, suggested
-from pgbaton.cli._errors import fail
 from pgbaton.cli._instead import hint_at_held_jobs, hint_at_other_pauses
 from pgbaton.cli._io import (
     AsJson,
@@ -30,6 +29,7 @@ from pgbaton.cli._setting_options import Reset, argument_names, readable, report
 from pgbaton.cli._tenants import tenants
 from pgbaton.cli._text import seconds
 from pgbaton.client import Client
+from pgbaton.errors import UnknownQueue
 from pgbaton.models import OnExhausted, QueueHistoryPoint, QueueInfo, QueuePolicy
 
 SETTINGS = (
@@ -118,7 +118,7 @@ def create(
     """Create a queue; does nothing when it exists with the same settings."""
     given = _settings(context)
     with client_of(dsn) as client:
-        is_new = not _info(client, queue)
+        is_new = not _exists(client, queue)
         client.create_queue(queue, **given)
         values = stored_values(_info(client, queue), given)
     if is_new:
@@ -180,7 +180,14 @@ def _settings(context: typer.Context) -> dict[str, Any]:
 
 
 def _info(client: Client, queue: str) -> list[QueueInfo]:
-    return [info for info in readable(client.list_queues) if info.queue == queue]
+    return readable(lambda: [client.get_queue(queue)])
+
+
+def _exists(client: Client, queue: str) -> bool:
+    try:
+        return bool(_info(client, queue))
+    except UnknownQueue:
+        return False
 
 
 def _attempts(text: str) -> int | None:
@@ -200,14 +207,9 @@ def list_(dsn: Dsn = "", as_json: AsJson = False) -> None:
 
 
 def show(queue: Queue, dsn: Dsn = "", as_json: AsJson = False) -> None:
-    """All settings of a queue."""
+    """All settings, limits and modes of a queue."""
     with client_of(dsn) as client:
-        found = [info for info in client.list_queues() if info.queue == queue]
-        if not found:
-            client.queue_stats(queue)  # raises the reason
-    info: QueueInfo | None = found[0] if found else None
-    if info is None:
-        fail(f"this role may not operate queue {queue}")
+        info = client.get_queue(queue)
     print_record(info, as_json)
 
 
@@ -269,7 +271,7 @@ def limit(
         return
     with client_of(dsn) as client:
         is_changed = client.set_queue_limits(queue, **given, reset=argument_names(context, reset))
-        rows = [row for row in readable(client.list_queue_limits) if row.queue == queue]
+        rows = _info(client, queue)
     in_force = [name for name in given if any(getattr(row, name) for row in rows)]
     report(queue, is_changed, "limits", stored_values(rows, in_force), as_json)
 
@@ -277,9 +279,8 @@ def limit(
 def limits(queue: MaybeQueue = None, dsn: Dsn = "", as_json: AsJson = False) -> None:
     """Queues that have limits, and how far they are used."""
     with client_of(dsn) as client:
-        rows = [row for row in client.list_queue_limits() if queue in (None, row.queue)]
-        if queue is not None and not rows:
-            client.live_stats(queue)  # raises if it is unknown, or hidden from this role
+        found = client.list_queues(True) if queue is None else [client.get_queue(queue)]
+    rows = [q for q in found if q.max_running or q.key_limit or q.rate_count or q.key_rate_count]
     columns = [
         "queue",
         "max_running",

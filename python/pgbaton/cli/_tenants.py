@@ -26,7 +26,7 @@ from pgbaton.cli._io import (
 from pgbaton.cli._setting_options import Reset, argument_names, readable
 from pgbaton.cli._text import Count, duration, when
 from pgbaton.client import Client
-from pgbaton.models import ListedTenantFailures, TenantInfo, TenantMode
+from pgbaton.models import ListedTenantFailures, QueueInfo, TenantInfo
 
 COLUMNS = [
     "name",
@@ -135,33 +135,33 @@ def tenants(
             hint_at_held_jobs(client, {"queue": queue, "tags": [f"tenant:{tenant}"]})
 
 
-def _in_force(client: Client, queue: str, tenant: str | None) -> list[TenantInfo | TenantMode]:
+def _in_force(client: Client, queue: str, tenant: str | None) -> list[TenantInfo | QueueInfo]:
     known = [] if tenant is None else client.list_tenants(queue, tenant=tenant)
-    return [*known] or [client.get_tenant_mode(queue)]
+    return [*known] or [client.get_queue(queue)]
 
 
 def _list(
     dsn: str, queue: str, tenant: str | None, after: str | None, limit: int, as_json: bool
 ) -> None:
     with client_of(dsn) as client:
-        mode = client.get_tenant_mode(queue)
+        info = client.get_queue(queue)
         rows = client.list_tenants(queue, after, limit, tenant)
         failures = failures_of(client, queue, rows, after)
     if as_json:
         counts = {"failures": troubled(failures), "lower_bounds": lower_bounds(failures)}
-        print_json({"mode": mode, "tenants": rows, **counts})
+        print_json({"queue": info, "tenants": rows, **counts})
         return
     print_rows(list(map(_row, rows, failures, strict=True)), COLUMNS, False, "no tenants")
     if lower_bounds(failures) or any(row.is_lower_bound for row in rows):
         say("+ marks a count that stopped early: there may be more such jobs")
     if rows and tenant is None:
         say_if_full(rows, limit, f"pass --after {shell_word(rows[-1].name)}")
-    if not mode.has_tenants:
+    if not info.has_tenants:
         say("tenants are off in this queue: pass --on to let them take turns")
-    if default := _limits(mode):
+    if default := _limits(info):
         say(f"default limits: {default}")
-    if mode.paused_until is not None:
-        say(f"a handler has paused the whole queue, which resumes {when(mode.paused_until)}")
+    if info.paused_until is not None:
+        say(f"a handler has paused the whole queue, which resumes {when(info.paused_until)}")
 
 
 def _row(tenant: TenantInfo, failures: ListedTenantFailures) -> SimpleNamespace:
@@ -178,7 +178,12 @@ def _row(tenant: TenantInfo, failures: ListedTenantFailures) -> SimpleNamespace:
     )
 
 
-def _limits(of: TenantInfo | TenantMode) -> str:
-    running = [f"{of.max_running:,} at once"] if of.max_running else []
-    rate = [f"{of.rate_count:,} in {duration(of.rate_interval)}"] if of.rate_count else []
+def _limits(of: TenantInfo | QueueInfo) -> str:
+    at_once, count, interval = (
+        (of.max_running, of.rate_count, of.rate_interval)
+        if isinstance(of, TenantInfo)
+        else (of.tenant_max_running, of.tenant_rate_count, of.tenant_rate_interval)
+    )
+    running = [f"{at_once:,} at once"] if at_once else []
+    rate = [f"{count:,} in {duration(interval)}"] if count else []
     return ", ".join(running + rate)

@@ -21,7 +21,7 @@ from pgbaton.client import Client
 from pgbaton.django._connections import client
 from pgbaton.django._lazy_queues import MODES, OPTIONS, Queues
 from pgbaton.django.models import QueueOptions
-from pgbaton.models import QueueInfo, QueuePolicy
+from pgbaton.models import QueuePolicy
 
 NULLABLE = ("max_attempts", "backoff_schedule", "dead_letter_retention", "description")
 """The options for which None is a value."""
@@ -70,12 +70,8 @@ def _why(error: Exception) -> str:
     return str(error)
 
 
-def _stored(ours: Client, name: str) -> QueueInfo:
-    return next(queue for queue in ours.list_queues() if queue.queue == name)
-
-
 def _apply(ours: Client, name: str, edits: Mapping[str, Any]) -> None:
-    stored = _stored(ours, name)
+    stored = ours.get_queue(name)
     if (policy := QueuePolicy(edits.get("policy", stored.policy))) is not stored.policy:
         if {policy, stored.policy} == {QueuePolicy.STANDARD, QueuePolicy.FIFO}:
             ours.set_fifo_mode(name, policy is QueuePolicy.FIFO)  # which allows live jobs
@@ -102,20 +98,19 @@ def _plain_settings(options: Mapping[str, Any]) -> dict[str, Any]:
 def _report_differences(using: str, name: str, options: Mapping[str, Any]) -> None:
     """Without a record, an edit cannot be told from an operator's change, so neither wins."""
     ours = client(using)
-    stored, wanted = _stored(ours, name), dict(options)
+    stored, wanted = ours.get_queue(name), dict(options)
     there = {option: getattr(stored, option) for option in options if option not in MODES}
     if settings := _plain_settings(options):
         with transaction.atomic(using):  # only the server knows all spellings of a value
             _update(ours, name, settings)
-            updated = _stored(ours, name)
+            updated = ours.get_queue(name)
             transaction.set_rollback(True, using)
         wanted |= {option: getattr(updated, option) for option in settings}
     if "fifo_mode" in options:
         is_refused = stored.policy is QueuePolicy.STANDARD and not stored.keys_are_labels
         there["fifo_mode"] = None if is_refused else stored.policy is QueuePolicy.FIFO
     if "tenant_mode" in options:
-        has_tenants = ours.get_tenant_mode(name).has_tenants
-        there["tenant_mode"] = has_tenants or (False if stored.tenants_are_labels else None)
+        there["tenant_mode"] = stored.has_tenants or (False if stored.tenants_are_labels else None)
     for option in options:
         if there[option] != wanted[option]:
             said = (

@@ -62,7 +62,7 @@ async def job(request: Request) -> Response:
     failed_at: datetime | None = None
     try:
         causes = await causes_of(client, wanted)
-        policy = next((q.policy for q in await client.list_queues() if q.queue == info.queue), None)
+        policy = (await client.get_queue(info.queue)).policy
         if info.state == JobState.FAILED and info.finished_at is None:
             failed_at = (await client.get_dead_job(wanted)).failed_at
     except psycopg.errors.InsufficientPrivilege, UnknownJob:

@@ -23,6 +23,7 @@ from pgbaton.http._routes import Route
 from pgbaton.http._search import InQueue
 from pgbaton.http._state import state_of
 from pgbaton.http._watch import for_browser, rows_or_error
+from pgbaton.models import QueueInfo
 
 MAX_ATTEMPTS = 20
 MAX_CAUSES = 50
@@ -111,7 +112,7 @@ async def overview(request: Request, query: OverviewQuery) -> Response:
     queue = queue_of(request)
     length, step = PERIODS[query.period]
     history = await client.queue_history(queue, length, step)
-    queues = await rows_or_error(client.list_queues())  # refused to a role that only monitors
+    info = await client.get_queue(queue)
     changes = await rows_or_error(client.setting_changes(queue, length, MAX_CHANGES + 1))
     found = {
         "period": length,
@@ -119,25 +120,24 @@ async def overview(request: Request, query: OverviewQuery) -> Response:
         "history": history,
         "changes": changes["rows"][:MAX_CHANGES] if "rows" in changes else None,
         "has_more_changes": changes.get("count", 0) > MAX_CHANGES,
-        "tenants": await _tenants(client, queue, query.tenants_after),
+        "tenants": await _tenants(client, info, query.tenants_after),
         "keys": await client.busiest_keys(queue),
         "workers": with_subscribers(
             queue, await client.list_workers(queue), await client.list_workers()
         ),
-        "settings": next((row for row in queues.get("rows", ()) if row.queue == queue), None),
+        "settings": info,
     }
     return answer(for_browser(found))
 
 
-async def _tenants(client: AsyncClient, queue: str, after: str | None) -> dict[str, Any]:
+async def _tenants(client: AsyncClient, info: QueueInfo, after: str | None) -> dict[str, Any]:
     """One page."""
-    mode = await client.get_tenant_mode(queue)
-    rows = await client.list_tenants(queue, after, MAX_TENANTS + 1) if mode.has_tenants else []
+    queue = info.queue
+    rows = await client.list_tenants(queue, after, MAX_TENANTS + 1) if info.has_tenants else []
     page = rows[:MAX_TENANTS]
     # These counts read jobs and may time out, which should not cost the page its tenants.
     failures = (await rows_or_error(failures_of(client, queue, page, after))).get("rows")
     return {
-        "mode": mode,
         "rows": page,
         "failures": None if failures is None else troubled(failures),
         "lower_bounds": lower_bounds(failures or []),

@@ -23,7 +23,7 @@ from pgbaton.http._requests import delivery_id, exact, given, instant_of, job_id
 from pgbaton.http._responses import encode, status_of
 from pgbaton.http._routes import Route
 from pgbaton.http._state import State, state_of
-from pgbaton.models import DeadJob, JobOutcome
+from pgbaton.models import DeadJob, JobOutcome, QueueInfo
 from pgbaton.results import header_of
 
 OK = api.Ok(True)
@@ -271,10 +271,11 @@ async def dead_requeue(request: Request) -> api.Requeued:
 
 async def get_limits(request: Request) -> api.Limits:
     """Get the concurrency and rate limits"""
-    queue, client = queue_of(request), state_of(request).client
-    if all(info.queue != queue for info in await client.list_queues()):
-        raise HTTPException(404, f"there is no queue {quoted(queue)} on which you may operate")
-    return await limits_of(client, queue)
+    queue = queue_of(request)
+    for info in await state_of(request).client.list_queues():  # which only an operator may call
+        if info.queue == queue:
+            return limits_of(info)
+    raise HTTPException(404, f"there is no queue {quoted(queue)} on which you may operate")
 
 
 async def put_limits(request: Request, body: api.SetLimits) -> api.Limits:
@@ -296,13 +297,12 @@ async def set_limits(request: Request, body: api.SetLimits, reset: list[str]) ->
         if value is not None
     }
     await client.set_queue_limits(queue, **limits, reset=reset)
-    return await limits_of(client, queue)
+    return limits_of(await client.get_queue(queue))
 
 
-async def limits_of(client: AsyncClient, queue: str) -> api.Limits:
-    found = next((one for one in await client.list_queue_limits() if one.queue == queue), None)
+def limits_of(info: QueueInfo) -> api.Limits:
     names = api.Limits.__struct_fields__
-    return api.Limits(*(in_milliseconds(getattr(found, name, None)) for name in names))
+    return api.Limits(*(in_milliseconds(getattr(info, name)) for name in names))
 
 
 def in_milliseconds(value: Any) -> Any:

@@ -200,7 +200,7 @@ async def snapshot(
     data = await chart_data(client, timedelta(seconds=2 * every), clock)
     return data | {
         "waits": await waits(client, data["queues"].get("rows", [])),
-        "limits": await rows_or_error(client.list_queue_limits()) if with_limits else {},
+        "limits": await rows_or_error(client.list_queues(only_limited=True)) if with_limits else {},
         "expiry": await rows_or_error(client.expiry_stats()),
         "workers": await rows_or_error(client.list_workers()),
         "health": await (health.latest() if health else rows_or_error(client.health())),

@@ -894,7 +894,9 @@ class QueueHistoryPoint:
 
 @dataclass(frozen=True, slots=True)
 class QueueInfo:
-    """A queue and its settings, as create_queue took them."""
+    """A queue: its settings as create_queue took them, its modes, and its limits as
+    set_queue_limits took them.
+    """
 
     __module__ = "pgbaton.models"
 
@@ -922,15 +924,16 @@ class QueueInfo:
     """it is a standard queue that accepts keys, which have no effect; see set_fifo_mode."""
     tenants_are_labels: bool
     """it has no tenants but accepts them, without effect; see set_tenant_mode."""
-
-
-@dataclass(frozen=True, slots=True)
-class QueueLimits:
-    """The limits of a queue, as set_queue_limits took them, and how far they are used."""
-
-    __module__ = "pgbaton.models"
-
-    queue: str
+    has_tenants: bool
+    """its tenants take turns."""
+    paused_until: datetime | None
+    """the end of a pause that a handler has put on the whole queue."""
+    tenant_max_running: int | None
+    """the limits of each tenant that has none of its own."""
+    tenant_rate_count: int | None
+    """the limits of each tenant that has none of its own."""
+    tenant_rate_interval: timedelta | None
+    """the limits of each tenant that has none of its own."""
     max_running: int | None
     running: int | None
     """currently leased jobs; None without max_running."""
@@ -947,6 +950,10 @@ class QueueLimits:
     key_rate_interval: timedelta | None
     key_rate_burst: int | None
     """key_rate_count if none was given."""
+    has_rate_limit: bool
+    """the queue, each key or some tenant has a rate. A worker must then start each claimed job at
+    most once.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -1126,24 +1133,6 @@ class TenantInfo:
     """pause, max_running or rate if no job of it may start now, and otherwise None."""
     next_start_at: datetime | None
     """when a pause or rate allows one."""
-
-
-@dataclass(frozen=True, slots=True)
-class TenantMode:
-    """The result of `get_tenant_mode`."""
-
-    __module__ = "pgbaton.models"
-
-    has_tenants: bool
-    paused_until: datetime | None
-    """the end of a pause that a handler has put on the whole queue."""
-    max_running: int | None
-    rate_count: int | None
-    rate_interval: timedelta | None
-    ignores_tenants: bool
-    """set_tenant_mode was never called, so a tag "tenant:NAME" would have no effect, and is
-    refused.
-    """
 
 
 @dataclass(frozen=True, slots=True)

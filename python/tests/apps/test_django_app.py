@@ -182,12 +182,11 @@ def test_the_migration_of_the_manual_finds_its_queue(empty_dsn, tmp_path, is_ins
     assert done.returncode == 0, done.stderr
     with Client(empty_dsn) as client:
         queues = {queue.queue: queue for queue in client.list_queues()}
-        mode = client.get_tenant_mode("parcels")
-        [limits] = client.list_queue_limits()
+        [parcels] = client.list_queues(only_limited=True)
     assert queues.keys() == {"unused", "own", "parcels"}
     assert (queues["parcels"].policy, queues["parcels"].max_attempts) == ("fifo", 5)
     assert (queues["own"].max_attempts, queues["own"].description) == (7, "configured")
-    assert (mode.has_tenants, mode.max_running, limits.max_running) == (True, 5, 50)
+    assert (parcels.has_tenants, parcels.tenant_max_running, parcels.max_running) == (True, 5, 50)
 
 
 def test_after_migrate_a_client_creates_no_queue(other):

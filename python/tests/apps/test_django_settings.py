@@ -157,10 +157,7 @@ def test_a_mode_is_set_for_a_new_queue_and_for_an_old_one(ours, capsys, mode, en
     said("migrate", "pgbaton", "--database=other", default=default)
     modes = {
         "fifo_mode": [(one.policy == "fifo", one.keys_are_labels) for one in ours.list_queues()],
-        "tenant_mode": [
-            (ours.get_tenant_mode(one.queue).has_tenants, one.tenants_are_labels)
-            for one in ours.list_queues()
-        ],
+        "tenant_mode": [(one.has_tenants, one.tenants_are_labels) for one in ours.list_queues()],
     }
     assert modes[mode] == [(enabled, not enabled)] * 2
     assert capsys.readouterr().err == ""

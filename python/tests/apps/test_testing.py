@@ -505,13 +505,13 @@ def test_clean_keeps_limits_and_frees_their_permits(test_dsn):
         client = Client(connection=connection)
         client.set_queue_limits("q", max_running=2)
         client.set_queue_limits("fifo", rate_count=3, rate_interval=DAY)
-        limits = client.list_queue_limits()
+        limits = client.list_queues(only_limited=True)
         for _ in range(2):
             for queue, admitted in (("q", 2), ("fifo", 3)):
                 client.enqueue_batch(queue, range(5), list("abcde") if queue == "fifo" else None)
                 assert len(client.claim_job_batch("w", [queue])) == admitted
             clean(client)
-        assert client.list_queue_limits() == limits
+        assert client.list_queues(only_limited=True) == limits
 
 
 def test_schedules_follow_the_moved_clock(test_dsn):

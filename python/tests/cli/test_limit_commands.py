@@ -25,12 +25,16 @@ def test_limits_stay_until_they_are_reset(client: Client, run: Command) -> None:
     run.out("queue", "limit", "mail", "--max-running", "4")
     run.out("queue", "limit", "mail", "--rate", "6", "--per", "1 minute")
     assert run.json("queue", "limit", "mail") == run.json("queue", "limits", "mail")
-    assert [(one.max_running, one.rate_count) for one in client.list_queue_limits()] == [(4, 6)]
+    assert [(one.max_running, one.rate_count) for one in client.list_queues(only_limited=True)] == [
+        (4, 6)
+    ]
     assert "22023" in run("queue", "limit", "mail", "--reset", "typo").stderr
     run.out("queue", "limit", "mail", "--reset", "rate")
-    assert [(one.max_running, one.rate_count) for one in client.list_queue_limits()] == [(4, None)]
+    assert [(one.max_running, one.rate_count) for one in client.list_queues(only_limited=True)] == [
+        (4, None)
+    ]
     run.out("queue", "limit", "mail", "--reset", "all")
-    assert client.list_queue_limits() == []
+    assert client.list_queues(only_limited=True) == []
 
 
 def test_settings_are_shown_as_stored_and_can_be_reset(client: Client, run: Command) -> None:

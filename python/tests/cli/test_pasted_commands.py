@@ -94,7 +94,7 @@ def test_the_notes_on_a_queue(run, client):
     notes = run("doctor").stdout
     run.out(*pasted(notes, "job reschedule"), "--yes")
     run.out(*pasted(run.out("job", "why", job), "queue resume"))
-    assert client.get_tenant_mode(AWKWARD).has_tenants
+    assert client.get_queue(AWKWARD).has_tenants
     assert len(client.claim_job_batch("w")) == 1
 
 

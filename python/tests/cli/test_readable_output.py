@@ -108,5 +108,5 @@ def test_advice_for_a_429_adds_a_rate_and_keeps_other_limits(run, client, comman
     assert "reschedule" not in said
     [advice] = re.findall("`pgbaton (queue limit [^`]*)`", said)
     run.out(*shlex.split(advice.replace("COUNT", "3").replace("INTERVAL", "1min")))
-    [limits] = client.list_queue_limits()
+    [limits] = client.list_queues(only_limited=True)
     assert (limits.max_running, limits.rate_interval) == (9, timedelta(minutes=1))

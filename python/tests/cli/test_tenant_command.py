@@ -55,7 +55,7 @@ def test_a_mistake_changes_nothing(run, client, words, said):
     refused = run(*TENANTS, *words)
     assert refused.exit_code != 0
     assert said in refused.stderr
-    assert not client.get_tenant_mode("mail").has_tenants
+    assert not client.get_queue("mail").has_tenants
 
 
 def test_a_bad_name_is_refused_with_its_line(run, client):

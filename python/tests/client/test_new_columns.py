@@ -9,17 +9,18 @@ import psycopg
 import pytest
 from dsns import url
 
-from pgbaton import AsyncClient, Client, TenantMode
+from pgbaton import AsyncClient, Client, TenantInfo
 
 GAIN_A_COLUMN = """
-    alter function pgbaton.get_tenant_mode(text) rename to _get_tenant_mode;
-    create function pgbaton.get_tenant_mode(queue text) returns table (
-        has_tenants boolean, paused_until timestamptz, max_running integer, rate_count integer,
-        rate_interval interval, ignores_tenants boolean, news text
-    ) language sql as $$select *, 'new' from pgbaton._get_tenant_mode(queue)$$
+    alter function pgbaton.list_tenants rename to _list_tenants;
+    create function pgbaton.list_tenants(queue text) returns table (
+        name text, backlog bigint, ready bigint, is_lower_bound boolean, running bigint,
+        max_running integer, rate_count integer, rate_interval interval, has_own_limits boolean,
+        paused_until timestamptz, held_by text, next_start_at timestamptz, news text
+    ) language sql as $$select *, 'new' from pgbaton._list_tenants(queue)$$
 """
-ALL_COLUMNS = "select * from pgbaton.get_tenant_mode('q')"
-MODE = TenantMode(True, None, None, None, None, False)
+ALL_COLUMNS = "select * from pgbaton.list_tenants('q')"
+TENANTS = [TenantInfo("a", 0, 0, False, 0, 2, None, None, True, None, None, None)]
 
 
 @pytest.fixture(autouse=True)
@@ -27,6 +28,7 @@ def queue(dsn: str) -> None:
     with Client(dsn) as client:
         client.create_queue("q")
         client.set_tenant_mode("q")
+        client.set_tenant_limits("q", "a", max_running=2)
 
 
 def gain_a_column(dsn: str) -> None:
@@ -37,10 +39,10 @@ def gain_a_column(dsn: str) -> None:
 def test_with_psycopg(dsn: str) -> None:
     with psycopg.connect(dsn, autocommit=True, prepare_threshold=0) as connection:
         client = Client(connection=connection)
-        assert client.get_tenant_mode("q") == MODE
+        assert client.list_tenants("q") == TENANTS
         connection.execute(ALL_COLUMNS)
         gain_a_column(dsn)
-        assert client.get_tenant_mode("q") == MODE
+        assert client.list_tenants("q") == TENANTS
         with pytest.raises(psycopg.errors.FeatureNotSupported, match="must not change result"):
             connection.execute(ALL_COLUMNS)
 
@@ -50,11 +52,11 @@ def test_with_asyncpg(dsn: str) -> None:
         connection = await asyncpg.connect(url(dsn))
         try:
             client = AsyncClient(connection=connection)
-            assert await client.get_tenant_mode("q") == MODE
+            assert await client.list_tenants("q") == TENANTS
             await connection.fetch(ALL_COLUMNS)
             gain_a_column(dsn)
             await connection.execute("begin")  # outside a transaction, asyncpg prepares again
-            assert await client.get_tenant_mode("q") == MODE
+            assert await client.list_tenants("q") == TENANTS
             with pytest.raises(asyncpg.InvalidCachedStatementError):
                 await connection.fetch(ALL_COLUMNS)
         finally:

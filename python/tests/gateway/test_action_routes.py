@@ -104,7 +104,7 @@ def test_a_tenant_is_paused_resumed_and_limited(gateway, client, queue):
 def test_invalid_actions_on_a_tenant_are_refused(gateway, client, queue, action, body, status):
     client.set_tenant_mode(queue)
     assert gateway.status("POST", f"/ui/queues/{queue}/tenants/{action}", json=body) == status
-    assert (client.list_tenants(queue), client.get_tenant_mode(queue).max_running) == ([], None)
+    assert (client.list_tenants(queue), client.get_queue(queue).tenant_max_running) == ([], None)
 
 
 def test_a_worker_is_released(gateway, client, queue):

@@ -147,7 +147,7 @@ LATER = "update public.clock set instant = instant + '%s'; select pgbaton.run_ma
 MORE = {
     "version": "select pgbaton.version()",
     "two_phase_backoff": "select pgbaton.two_phase_backoff()",
-    "requires_key": "select pgbaton.requires_key('f')",
+    "get_queue": "select pgbaton.get_queue('f')",
     "run_maintenance after a minute": LATER % "61 seconds",
     "run_maintenance after a day": LATER % "1 day",
     "run_maintenance after a month": LATER % "31 days",
@@ -204,7 +204,7 @@ MONITORING = [
     "why_not_running(<last_job>)",
     "wait_causes(<last_job>)",
     "list_workers()",
-    "list_queue_limits()",
+    "list_queues(only_limited => true)",
     "live_stats()",
     "estimate_live_stats()",
     "queue_stats()",

@@ -522,7 +522,6 @@ NOT_COUNTED = {
     "declare_schedule": "once a minute, and at the times of its schedule",
     "take_lease_failures": "once a minute",
     "take_expired_retries": "once a minute",
-    "has_rate_limit": "reads a setting",
     "scheduled_jobs": "a few times a minute",
     "report_leftovers": "a few times a minute",
     "report_crash": "once for each crash",

@@ -129,7 +129,7 @@ def test_a_known_id_with_other_values_is_refused_or_kept(spark, api, client, con
     assert job_of(conn, 9) is job_of(conn, 1) is None
     kept = call(df.withColumn("n", F.lit(9)), on_changed_row="keep")
     assert [row.result for row in kept.collect()] == api.calls() == [0, 9]
-    assert client.get_tenant_mode("api").has_tenants
+    assert client.get_queue("api").has_tenants
     assert "tenant:8" in client.get_job(job_of(conn, 9)).tags
 
 
@@ -247,12 +247,12 @@ def test_only_the_settings_that_are_passed_change(spark, api, client):
     nothing = numbers(spark, 0, 0)
     answered = api.map(nothing, key="n", tenant="n", rate=(20, 2 * MINUTE), retention=9 * MINUTE)
     assert answered.collect() == []
-    [queue], [limits] = client.list_queues(), client.list_queue_limits()
+    [queue] = client.list_queues()
     assert [own.longest_wait for own in client.list_queues()] == [None]
     assert (queue.on_exhausted, queue.max_attempts, queue.retention) == ("continue", 3, 9 * MINUTE)
-    assert (limits.rate_count, limits.rate_interval, limits.rate_burst) == (20, 2 * MINUTE, 5)
-    assert (limits.max_running, limits.key_rate_count, limits.key_rate_burst) == (7, 4, 2)
-    assert not client.get_tenant_mode("api").has_tenants
+    assert (queue.rate_count, queue.rate_interval, queue.rate_burst) == (20, 2 * MINUTE, 5)
+    assert (queue.max_running, queue.key_rate_count, queue.key_rate_burst) == (7, 4, 2)
+    assert not client.get_queue("api").has_tenants
 
 
 def test_a_queue_that_it_creates_counts_as_bulk_work(dsn, client):

@@ -66,7 +66,7 @@ def test_a_handler_pauses_its_tenant_or_queue(dsn, client, kind, scope):
     assert attempts(client, own) == {0}
     seen = paused(client), client.get_job(other).result
     assert seen == ((["a"], "b") if scope == "tenant" else ([], None))
-    assert bool(client.get_tenant_mode("mail").paused_until) == (scope == "queue")
+    assert bool(client.get_queue("mail").paused_until) == (scope == "queue")
 
 
 @pytest.mark.parametrize("tenant", ["a", None])

@@ -4,23 +4,14 @@ returns void
 language plpgsql volatile
 as $$
 declare
-    v_old pgbaton.queue_limits;
-    v_new pgbaton.queue_limits;
-    v_has_key_row boolean;
+    v_old constant pgbaton.queue_info := pgbaton._queue_limits(queue.id);
+    v_new constant pgbaton.queue_info := jsonb_populate_record(v_old, changes);
+    v_has_key_row constant boolean := exists (
+        select from pgbaton.queue_limit as l where l.queue_id = queue.id and l.kind = 'key'
+    );
     v_is_changed boolean;
     v_are_keys_changed boolean;
 begin
-    select
-        min(l.size) filter (where l.kind = 'running'), nullif(min(l.size) filter (where l.kind = 'key'), 1),
-        min(l.size) filter (where l.kind = 'rate'), min(l.refill) filter (where l.kind = 'rate'),
-        min(l.size) filter (where l.kind = 'burst'), min(l.size) filter (where l.kind = 'key_rate'),
-        min(l.refill) filter (where l.kind = 'key_rate'), min(l.size) filter (where l.kind = 'key_burst'),
-        bool_or(l.kind = 'key')
-    into
-        v_old.max_running, v_old.key_limit, v_old.rate_count, v_old.rate_interval, v_old.rate_burst,
-        v_old.key_rate_count, v_old.key_rate_interval, v_old.key_rate_burst, v_has_key_row
-    from pgbaton.queue_limit as l where l.queue_id = queue.id;
-    v_new := jsonb_populate_record(v_old, changes);
     if v_new.max_running not between 1 and 1000 or v_new.key_limit not between 1 and 1000 then
         raise exception using
             errcode = 'invalid_parameter_value',

@@ -120,7 +120,7 @@ begin
     -- These end by themselves, so they are no reason to warn.
     select concat_ws(' ', detail, 'Timed pauses of the queue or of tenants: ' || pgbaton._first_five(
         array_agg(format('"%s"', q.name) order by q.name)
-    ) || '. Their jobs wait until they end. pgbaton.get_tenant_mode() and list_tenants() show them.')
+    ) || '. Their jobs wait until they end. pgbaton.get_queue() and list_tenants() show them.')
     into detail
     from pgbaton.queue as q
     where q.id = any (array(

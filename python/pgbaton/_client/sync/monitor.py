@@ -43,13 +43,13 @@ from pgbaton.models import (
     PayloadChange,
     PayloadPreview,
     QueueHistoryPoint,
+    QueueInfo,
     QueueStat,
     ReadyWait,
     RetryCause,
     RunnableCount,
     SlotUsage,
     TenantInfo,
-    TenantMode,
     WorkerInfo,
     WorkerStats,
 )
@@ -302,28 +302,27 @@ class MonitorCalls(Caller):
             max_rows=integer(max_rows),
         )
 
-    def get_tenant_mode(self, queue: str) -> TenantMode:
-        """One row that says whether a queue has tenants, until when a worker has paused the whole
-        queue, and which limits apply to tenants without their own.
+    def get_queue(self, queue: str) -> QueueInfo:
+        """A queue with its settings, limits and modes.
 
-        Producers and workers may call it too.
+        Any role that may enqueue into, work on, monitor or operate the queue may call it. For a
+        producer or worker, description, running and next_start_at are None.
 
-        paused_until: the end of a pause that a handler has put on the whole queue.
-
-        ignores_tenants: set_tenant_mode was never called, so a tag "tenant:NAME" would have no
-        effect, and is refused.
-
-        Raises UnknownQueue, NotPermitted (the caller may not enqueue into, work on or monitor
-        the queue) or psycopg.errors.NullValueNotAllowed.
+        Raises UnknownQueue, NotPermitted or psycopg.errors.NullValueNotAllowed.
 
         Args:
             queue (str): the queue's name.
 
         Returns:
-            TenantMode: with the fields has_tenants, paused_until, max_running, rate_count,
-                rate_interval, ignores_tenants.
+            QueueInfo: with the fields queue, policy, on_exhausted, max_attempts, retry_delay,
+                retry_backoff, retry_delay_max, backoff_schedule, lease, retention,
+                dead_letter_retention, max_lanes, description, is_paused, created_at,
+                longest_wait, max_lost_leases, keys_are_labels, tenants_are_labels, has_tenants,
+                paused_until, tenant_max_running, tenant_rate_count, tenant_rate_interval,
+                max_running, running, key_limit, rate_count, rate_interval, rate_burst,
+                next_start_at, key_rate_count, key_rate_interval, key_rate_burst, has_rate_limit.
         """
-        return self._row(TenantMode, "get_tenant_mode", {"queue": text(queue)})
+        return self._row(QueueInfo, "get_queue", {"queue": text(queue)})
 
     def granted_queues(self, action: str | None = None) -> list[str]:
         """The queues on which the caller may enqueue, work, operate or monitor, ordered by name.

@@ -22,7 +22,6 @@ from pgbaton._serde.arguments import (
 from pgbaton.models import (
     OnExhausted,
     QueueInfo,
-    QueueLimits,
     QueuePolicy,
 )
 
@@ -231,31 +230,25 @@ class QueueCalls(Caller):
         """
         self._run("grant_queue", {"role": text(role), "queue": text(queue), "action": text(action)})
 
-    def list_queue_limits(self) -> list[QueueLimits]:
-        """The queues that have limits, ordered by name, with the number of running jobs and when
-        the next job may start.
+    def list_queues(self, only_limited: bool | None = None) -> list[QueueInfo]:
+        """All queues with their settings, limits and modes, ordered by name.
 
         A queue-restricted role sees those that it may operate.
 
-        Returns:
-            list[QueueLimits]: with the fields queue, max_running, running, key_limit,
-                rate_count, rate_interval, rate_burst, next_start_at, key_rate_count,
-                key_rate_interval, key_rate_burst.
-        """
-        return self._rows(QueueLimits, "list_queue_limits", {})
-
-    def list_queues(self) -> list[QueueInfo]:
-        """All queues with their settings, ordered by name.
-
-        A queue-restricted role sees those that it may operate.
+        Args:
+            only_limited (bool): only the queues that have a limit from set_queue_limits. Default
+                false.
 
         Returns:
             list[QueueInfo]: with the fields queue, policy, on_exhausted, max_attempts,
                 retry_delay, retry_backoff, retry_delay_max, backoff_schedule, lease, retention,
                 dead_letter_retention, max_lanes, description, is_paused, created_at,
-                longest_wait, max_lost_leases, keys_are_labels, tenants_are_labels.
+                longest_wait, max_lost_leases, keys_are_labels, tenants_are_labels, has_tenants,
+                paused_until, tenant_max_running, tenant_rate_count, tenant_rate_interval,
+                max_running, running, key_limit, rate_count, rate_interval, rate_burst,
+                next_start_at, key_rate_count, key_rate_interval, key_rate_burst, has_rate_limit.
         """
-        return self._rows(QueueInfo, "list_queues", {})
+        return self._rows(QueueInfo, "list_queues", {}, only_limited=boolean(only_limited))
 
     def pause_key(self, queue: str, singleton_key: Name) -> bool:
         """Stops claims of the key's jobs until resume_key.

@@ -18,7 +18,7 @@ from pgbaton._runtime.settings import DefaultInt
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.log import describe
 from pgbaton.errors import NotPermitted, QueueExists, UnknownQueue
-from pgbaton.models import QueuePolicy, TenantInfo, TenantMode
+from pgbaton.models import QueuePolicy, TenantInfo
 
 CONFIGURATION_ERRORS = ("22", "42")
 """SQLSTATE classes: a bad argument, or a missing privilege or function."""
@@ -126,29 +126,30 @@ class Queues:
         slots = settings.capacity * jobs_per_slot(handler, settings.capacity)
         capacity = "queue_capacity" if name in settings.queue_capacity else "capacity"
         bounds = {capacity: slots * per_key, "max_jobs": settings.max_jobs or inf}
-        with suppress(psycopg.errors.InsufficientPrivilege, NotPermitted):
-            for limits in await self._context.database.client.list_queue_limits():
-                if limits.queue == name:
-                    bounds["max_running"] = (limits.max_running or inf) * per_key
-                    bounds["rate_count"] = limits.rate_count or inf
-                    bounds["rate_burst"] = limits.rate_burst or inf
         with suppress(psycopg.Error):  # the queue may be missing, or the role may not monitor it
-            async for whose, limit in self._tenant_limits(name):
-                jobs = 1 if limit.rate_count else per_key  # a rate turns key batches off
-                bounds[f"the max_running of {whose}"] = (limit.max_running or inf) * jobs
-                bounds[f"the rate_count of {whose}"] = limit.rate_count or inf
+            info = await self._context.database.client.get_queue(name)
+            bounds["max_running"] = (info.max_running or inf) * per_key
+            bounds["rate_count"] = info.rate_count or inf
+            bounds["rate_burst"] = info.rate_burst or inf
+
+            def limit(whose: str, max_running: int | None, rate_count: int | None) -> None:
+                jobs = 1 if rate_count else per_key  # a rate turns key batches off
+                bounds[f"the max_running of {whose}"] = (max_running or inf) * jobs
+                bounds[f"the rate_count of {whose}"] = rate_count or inf
+
+            if info.has_tenants:
+                limit("each tenant", info.tenant_max_running, info.tenant_rate_count)
+                async for tenant in self._tenants_with_limits(name):
+                    limit(f"tenant {tenant.name!r}", tenant.max_running, tenant.rate_count)
         return bounds
 
-    async def _tenant_limits(self, name: str) -> AsyncIterator[tuple[str, TenantMode | TenantInfo]]:
-        """The default limits of a queue's tenants, then those that tenants have of their own."""
+    async def _tenants_with_limits(self, name: str) -> AsyncIterator[TenantInfo]:
         client, after = self._context.database.client, None
-        mode = await client.get_tenant_mode(name)
-        yield "each tenant", mode
-        for _ in range(TENANT_PAGES if mode.has_tenants else 0):
+        for _ in range(TENANT_PAGES):
             page = await client.list_tenants(name, after, TENANT_PAGE)
             for tenant in page:
                 if tenant.has_own_limits:
-                    yield f"tenant {tenant.name!r}", tenant
+                    yield tenant
             if len(page) < TENANT_PAGE:
                 return
             after = page[-1].name

@@ -22,7 +22,7 @@ const count = (name, column, label, policies, most) => ({
 const seconds = (name, column, label, policies) => ({
   name, column, label, policies, type: "number", min: 0.001, max: 31 * 86400, step: "any",
 });
-// As PATCH /queue/limits calls them, the column of list_queue_limits, and the policies that know them (undefined: all).
+// As PATCH /queue/limits calls them, the column of list_queues, and the policies that know them (undefined: all).
 const FIELDS = [
   count("maxRunning", "max_running", "Max running jobs", undefined, 1000),
   count("rateCount", "rate_count", "Max starts per interval", undefined, 1_000_000),

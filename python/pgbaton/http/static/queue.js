@@ -96,7 +96,7 @@ export async function loadQueue() {
     if (!isLast()) return;
     note($("#queue"), found.history.length < 2 ? "The charts fill as maintenance takes a sample every minute." : "");
     $("#queue-body").hidden = false;
-    showTenants(queue, found.tenants);
+    showTenants(queue, found.tenants, found.settings);
     showKeys(found.keys);
     showWorkers(found.workers);
     showSettings(found.settings);
@@ -145,8 +145,6 @@ function showWorkers(workers) {
 }
 
 function showSettings(settings) {
-  $("#queue-settings").hidden = settings === null;
-  if (settings === null) return;
   const backoff = settings.retry_backoff ? `, exponential up to ${duration(settings.retry_delay_max)}` : "";
   const facts = [
     ["Description", settings.description],

@@ -13,11 +13,11 @@ export function resetTenants() {
   starts = [];
 }
 
-export function showTenants(queue, found) {
-  const pausedUntil = found.mode.paused_until;
+export function showTenants(queue, found, settings) {
+  const pausedUntil = settings.paused_until;
   $("#queue-snoozed").hidden = pausedUntil === null;
   if (pausedUntil !== null) setText($("#queue-snoozed"), `A handler has paused this queue. It resumes ${relative(pausedUntil)}.`);
-  $("#queue-tenants").hidden = !found.mode.has_tenants;
+  $("#queue-tenants").hidden = !settings.has_tenants;
   next = found.next;
   $("#queue-tenants .quiet").hidden = found.rows.length > 0;
   $("#queue-tenants .tools").hidden = next === null && starts.length === 0;

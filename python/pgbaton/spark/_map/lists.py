@@ -10,12 +10,12 @@ from typing import Any
 from psycopg import errors
 
 from pgbaton.client import Client
-from pgbaton.errors import NotPermitted
+from pgbaton.errors import NotPermitted, UnknownQueue
 from pgbaton.spark._dsn import Target
 from pgbaton.worker import Worker
 
 OF_WORKER = inspect.signature(Worker).parameters
-UNREADABLE = (errors.InsufficientPrivilege, NotPermitted)
+UNREADABLE = (errors.InsufficientPrivilege, NotPermitted, UnknownQueue)
 
 
 def list_size(options: Mapping[str, Any]) -> int:
@@ -34,11 +34,9 @@ def shortfall(target: Target, queue: str, options: Mapping[str, Any]) -> str | N
     capacity = (options.get("queue_capacity") or {}).get(queue, options.get("capacity"))
     bounds = {"capacity": capacity and capacity * per_key, "max_jobs": options.get("max_jobs")}
     with suppress(*UNREADABLE), target.connect() as connection:
-        client = Client(connection=connection)
-        for limits in client.list_queue_limits():
-            if limits.queue == queue:
-                bounds["max_running"] = limits.max_running and limits.max_running * per_key
-                bounds |= {"rate": limits.rate_count, "rate_burst": limits.rate_burst}
+        info = Client(connection=connection).get_queue(queue)
+        bounds["max_running"] = info.max_running and info.max_running * per_key
+        bounds |= {"rate": info.rate_count, "rate_burst": info.rate_burst}
     rows, setting = min(((n, name) for name, n in bounds.items() if n), default=(size, ""))
     if rows >= size:
         return None

@@ -13,9 +13,9 @@ from psycopg import errors
 
 from pgbaton.client import Client
 from pgbaton.errors import KeyRequired, NotPermitted, UnknownQueue
-from pgbaton.models import QueueInfo
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._map.answers import Connection
+from pgbaton.spark._write.destination import requires_key
 
 type Rate = int | tuple[int, timedelta]
 # With a queue's usual 20, one row that always raises would hold the call for two hours.
@@ -68,8 +68,7 @@ class QueueSetup:
         """Raises if the queue's policy does not suit the call."""
         try:
             with self.target.connect() as connection:
-                found = connection.execute("select pgbaton.requires_key(%s)", [self.queue])
-                [(is_fifo,)] = found.fetchall()
+                is_fifo = requires_key(connection, self.queue)
         except UnknownQueue:
             return False
         if is_fifo and not self.has_key:
@@ -84,11 +83,11 @@ class QueueSetup:
         return True
 
     def holds_keys(self) -> bool:
-        """Whether a failed row holds up its key. True if only an operator could tell."""
+        """Whether a failed row holds up its key."""
         on_exhausted = self.settings.get("on_exhausted")
-        with suppress(errors.InsufficientPrivilege), self.target.connect() as connection:
-            for queue in self._own(Client(connection=connection)):
-                on_exhausted = on_exhausted or queue.on_exhausted
+        with suppress(UnknownQueue), self.target.connect() as connection:
+            stored = Client(connection=connection).get_queue(self.queue)
+            on_exhausted = on_exhausted or stored.on_exhausted
         return on_exhausted != "continue"
 
     @contextmanager
@@ -108,13 +107,12 @@ class QueueSetup:
                 client.create_queue(self.queue, policy, **given)
             elif settings:
                 client.update_queue(self.queue, **settings)
-            if self.retention is not None and any(
-                self.retention < q.retention for q in self._own(client)
-            ):
+            stored = client.get_queue(self.queue)
+            if self.retention is not None and self.retention < stored.retention:
                 client.update_queue(self.queue, retention=self.retention)
             if self.limits:
                 client.set_queue_limits(self.queue, **self.limits)
-            if self.has_tenant and client.get_tenant_mode(self.queue).ignores_tenants:
+            if self.has_tenant and not (stored.has_tenants or stored.tenants_are_labels):
                 client.set_tenant_mode(self.queue)
             yield connection
 
@@ -123,9 +121,6 @@ class QueueSetup:
         with self._operator("retry the failed jobs of") as connection:
             chosen: Any = {"tags": [tag], "extra_attempts": 1 + has_lists}
             return Client(connection=connection).retry_jobs(self.queue, chosen)
-
-    def _own(self, client: Client) -> list[QueueInfo]:
-        return [queue for queue in client.list_queues() if queue.queue == self.queue]
 
     @contextmanager
     def _operator(self, action: str, advice: str = "") -> Iterator[Connection]:

@@ -95,7 +95,7 @@ class JobReader(DataSourceReader):
             self.target = Target.resolve(_options.read_dsn(options), options.get("password"))
             if self._queue is not None:
                 with self.target.connect() as connection:
-                    connection.execute("select pgbaton.queue_stats(%s)", [self._queue])
+                    connection.execute("select pgbaton.live_stats(%s, 1)", [self._queue])
 
     def partitions(self) -> list[IdRange]:
         """Ranges of similar size. The first and last are open-ended, since jobs keep finishing."""

@@ -15,6 +15,7 @@ from psycopg import sql
 from pgbaton._util.text import quoted
 from pgbaton.spark import _options
 from pgbaton.spark._errors import Place, Refusal, raise_database_error
+from pgbaton.spark._write.destination import requires_key
 
 type Connection = psycopg.Connection[Any]
 
@@ -45,7 +46,7 @@ class Aside:
             )
         if table:
             connection.execute(sql.SQL("select {} from {} limit 0").format(COLUMNS, _name(table)))
-        elif connection.execute("select pgbaton.requires_key(%s)", [queue]).fetchone() == (True,):
+        elif requires_key(connection, queue):
             raise ValueError(
                 f'"{queue}" is a FIFO queue, and bad rows may have no key: name another'
             )

@@ -20,6 +20,7 @@ from pgbaton.errors import InvalidState, TooManyLanes
 from pgbaton.spark._dsn import Target
 from pgbaton.spark._errors import is_transient
 from pgbaton.spark._write.aside import PAGE_ROWS, Aside
+from pgbaton.spark._write.destination import requires_key
 
 QUERY_ID = "sql.streaming.queryId"
 LABELS = {"priority", "job_type", "tags"}
@@ -88,20 +89,20 @@ class Write:
         """Raises the errors that do not depend on any row."""
         queue = options["queue"]
         with target.connect() as connection:
-            [(requires_key,)] = connection.execute("select pgbaton.requires_key(%s)", [queue])
-            if has_order and not requires_key:
+            is_fifo = requires_key(connection, queue)
+            if has_order and not is_fifo:
                 raise InvalidState(
                     f"order_by needs a FIFO queue, and queue {quoted(queue)} would not keep the"
                     " order: use one from `pgbaton queue create NAME --policy fifo`, or leave"
                     " order_by out"
                 )
-            if has_tenants or (has_keys and not requires_key):
-                _try_row(connection, queue, has_keys or requires_key, has_tenants)
+            if has_tenants or (has_keys and not is_fifo):
+                _try_row(connection, queue, has_keys or is_fifo, has_tenants)
             aside = Aside.checked(options, connection)
             if LABELS.isdisjoint(columns):
                 # Creates the default lane up front, so that the tasks do not each create one.
                 connection.execute("select pgbaton.enqueue_batch(%s, '{}')", [queue])
-        return cls(target, queue, run_id, requires_key, aside, write_id)
+        return cls(target, queue, run_id, is_fifo, aside, write_id)
 
     @property
     def header(self) -> dict[str, object]:

@@ -10,7 +10,7 @@ from browser import opened, row
 from playwright.sync_api import Browser, Locator, Page, expect
 from serving import Served
 
-from pgbaton import Client, QueueLimits
+from pgbaton import Client, QueueInfo
 
 RUN, START, INTERVAL = "Max running jobs", "Max starts per interval", "Interval in seconds"
 BURST, OF_KEY = "Burst size", "Max running per key"
@@ -33,8 +33,10 @@ def set_limits(dialog: Locator) -> None:
     dialog.get_by_role("button", name="Set limits").click()
 
 
-def limits_of(client: Client, queue: str) -> QueueLimits | None:
-    return next((found for found in client.list_queue_limits() if found.queue == queue), None)
+def limits_of(client: Client, queue: str) -> QueueInfo | None:
+    return next(
+        (found for found in client.list_queues(only_limited=True) if found.queue == queue), None
+    )
 
 
 @pytest.mark.slow

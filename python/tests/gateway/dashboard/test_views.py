@@ -228,7 +228,7 @@ def test_a_queue_shows_its_stored_history(page, gateway, gateway_dsn, client, or
 @pytest.mark.slow
 def test_a_monitor_sees_queue_and_key_without_settings(guarded, orders):
     monitor = guarded.of("eye")
-    assert monitor.get(f"/ui/queues/{orders}/overview")["settings"] is None
+    assert monitor.get(f"/ui/queues/{orders}/overview")["settings"]["policy"] == "fifo"
     assert monitor.get(f"/ui/queues/{orders}/key?key=broken")["holder"]["state"] == "failed"
     assert monitor.status("GET", "/ui/causes") == 403
 

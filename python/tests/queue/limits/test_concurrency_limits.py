@@ -19,7 +19,7 @@ def running(db: Session) -> int:
 
 
 def used(db: Session) -> int:
-    return int(db.one("select coalesce(sum(running), 0) from pgbaton.list_queue_limits()"))
+    return int(db.one("select coalesce(sum(running), 0) from pgbaton.list_queues()"))
 
 
 def test_a_job_committed_late_does_not_exceed_max_running(db: Session, open_session: Open) -> None:

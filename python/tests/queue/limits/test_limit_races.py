@@ -36,7 +36,7 @@ def running(db: Session) -> int:
 
 
 def used(db: Session) -> int:
-    return int(db.one("select coalesce(sum(running), 0) from pgbaton.list_queue_limits()"))
+    return int(db.one("select coalesce(sum(running), 0) from pgbaton.list_queues()"))
 
 
 @pytest.mark.parametrize("level", LEVELS)
@@ -515,7 +515,7 @@ def test_no_window_has_more_starts_than_the_rate(
 
 
 def test_a_rate_is_used_to_the_full(db: Session, clock: Clock) -> None:
-    """Never fewer while there is work: a claim at each moment that list_queue_limits names."""
+    """Never fewer while there is work: a claim at each moment that list_queues names."""
     clock.skip_midnight()
     create(db, "standard", "rate_count => 10, rate_interval => '1 minute'")
     fill(db, 60)
@@ -523,7 +523,7 @@ def test_a_rate_is_used_to_the_full(db: Session, clock: Clock) -> None:
     started = 0
     while started < 50:
         started += len(db.claim("q", 100))
-        [(at,)] = db.rows("select next_start_at from pgbaton.list_queue_limits()")
+        [(at,)] = db.rows("select next_start_at from pgbaton.list_queues(only_limited => true)")
         clock.advance(f"{(at - db.one('select pgbaton._now()')).total_seconds()} s")
     assert db.one("select pgbaton._now()") - begin == timedelta(minutes=5)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from sessions import Session
 
-LIMITS = "select max_running, rate_count from pgbaton.list_queue_limits()"
+LIMITS = "select max_running, rate_count from pgbaton.list_queues(only_limited => true)"
 TENANT = "select max_running, rate_count from pgbaton.list_tenants('q', tenant => 'a')"
 RACES = [
     ("update_queue('q', max_attempts => {})", "max_attempts from 1 to 2"),

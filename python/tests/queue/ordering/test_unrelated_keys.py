@@ -190,7 +190,6 @@ WORKING: dict[str, Callable[[Stranger], None]] = {
         " pgbaton.stop_job_with_retry(%(job)s, 'no', %(token)s)"
     ),
     "unregister_worker": simply("select pgbaton.unregister_worker(%(worker)s)"),
-    "has_rate_limit": simply("select pgbaton.has_rate_limit('q')"),
     "scheduled_jobs": simply("select from pgbaton.scheduled_jobs('q', %(key)s)"),
     "report_leftovers": simply(
         "select pgbaton.report_leftovers(%(worker)s, 'q', '{}', '{}', %(key)s)"
