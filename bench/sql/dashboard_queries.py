@@ -76,15 +76,13 @@ def calls_of(client: Client, jobs: int, before_all: datetime) -> dict[str, Calla
         rows_of(client.find_jobs(filter, 50, max_calls=1).job_ids)
 
     def rows_of(job_ids: list[int]) -> None:
-        client.list_jobs(job_ids)
-        client.preview_payloads(job_ids)
+        client.list_jobs(job_ids, with_preview=True)
 
     def key_view() -> None:
         key = client.get_key("orders", "customer 0", 20)
         assert key.holder_id is not None
-        rows_of([key.holder_id])
+        rows_of([key.holder_id, *key.waiting_ids])
         client.job_attempts(key.holder_id, 20)
-        rows_of(key.waiting_ids)
 
     def queue_view() -> None:
         client.queue_history("orders", "1 day", "10 minutes")

@@ -1,5 +1,5 @@
 -- The jobs that a job waits or waited for, then the jobs that wait or waited for it, up to max_rows (at most 10,000) of
--- each. The other job's queue and state are null if you cannot access its queue.
+-- each. The other job's queue, state and type are null if you cannot access its queue.
 -- max_rows: the most rows in each direction.
 -- Raises PB002 (no such job), 22004 or 22023.
 create or replace function pgbaton.job_dependencies(job_id bigint, max_rows integer default 100)
@@ -19,7 +19,8 @@ begin
     return query
     select
         e.child_id, e.parent_id, q.name, r.state, r.resolution, w.on_failed,
-        w.on_failed is null or pgbaton._parent_status(e.parent_id, w.on_failed) = 'settled'
+        w.on_failed is null or pgbaton._parent_status(e.parent_id, w.on_failed) = 'settled',
+        (select l.job_type from pgbaton.lane as l where l.id = r.lane_id)
     from (
         (
             select n.child_id, n.parent_id, n.ordinal, n.parent_id as other_id from pgbaton.job_edge as n
@@ -41,10 +42,10 @@ begin
         offset 0
     ) as w on true
     left join lateral (
-        select s.queue_id, s.state, null as resolution from pgbaton.span as s
+        select s.queue_id, s.lane_id, s.state, null as resolution from pgbaton.span as s
         where pgbaton._covers(s.lo, s.hi, e.other_id)
         union all
-        select h.queue_id, h.state, h.resolution from pgbaton.job_history as h
+        select h.queue_id, h.lane_id, h.state, h.resolution from pgbaton.job_history as h
         where pgbaton._covers(h.lo, h.hi, e.other_id)
         limit 1
     ) as r on v_allowed is null or r.queue_id = any (v_allowed)

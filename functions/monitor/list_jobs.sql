@@ -1,6 +1,8 @@
 -- The live or finished jobs with these ids, in the given order, without payloads; unknown ids are omitted. Use it with
--- the ids from find_jobs. Raises 22004 or 2202E.
-create or replace function pgbaton.list_jobs(job_ids bigint[])
+-- the ids from find_jobs.
+-- with_preview: whether to read the start of each payload.
+-- Raises 22004 or 2202E.
+create or replace function pgbaton.list_jobs(job_ids bigint[], with_preview boolean default false)
 returns setof pgbaton.listed_job
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
@@ -23,7 +25,8 @@ begin
             from pgbaton.job_report as n
             where n.job_id = i.id
         ),
-        r.holds_key
+        r.holds_key, j.expires_at,
+        case when with_preview and pg_column_size(j.payload) <= 8192 then left(j.payload::text, 200) end
     from unnest(job_ids) with ordinality as i (id, ordinal)
     -- offset 0 forces an index lookup for each row, whatever the table statistics say.
     cross join lateral (
@@ -48,9 +51,7 @@ begin
         select n.name, n.max_attempts from pgbaton.queue as n where n.id = r.queue_id offset 0
     ) as q
     cross join lateral (select n.* from pgbaton.lane as n where n.id = r.lane_id offset 0) as l
-    cross join lateral (
-        select n.singleton_key, n.options, n.created_at from pgbaton.job as n where n.id = i.id offset 0
-    ) as j
+    cross join lateral (select n.* from pgbaton.job as n where n.id = i.id offset 0) as j
     where v_allowed is null or r.queue_id = any (v_allowed)
     order by i.ordinal;
 end;

@@ -1,4 +1,5 @@
--- A dead letter. Raises PB002 (no such job), PB003 (not failed) or 22004.
+-- A dead letter, for a role that may operate its queue; get_job needs the right to monitor it.
+-- Raises PB002 (no such job), PB003 (not failed) or 22004.
 create or replace function pgbaton.get_dead_job(job_id bigint)
 returns pgbaton.dead_job
 language plpgsql stable security definer
@@ -10,13 +11,13 @@ set jit = off
 as $$
 declare
     v_info constant pgbaton.job_info := pgbaton._job_info(job_id, 'operate');
-    v_span constant pgbaton.span := pgbaton._live_span(v_info.id);
-    v_job pgbaton.dead_job;
 begin
-    if v_span.state is distinct from 'failed' then
+    if v_info.failed_at is null then
         perform pgbaton._raise_refusal(job_id, 'get_dead_job', action => 'operate');
     end if;
-    select d.* into v_job from pgbaton._dead_letters(array[v_span]) as d;
-    return v_job;
+    return row(
+        v_info.id, v_info.queue, v_info.job_type, v_info.tags, v_info.singleton_key, v_info.payload, v_info.attempt,
+        v_info.error_message, v_info.created_at, v_info.failed_at, v_info.holds_key
+    );
 end;
 $$;

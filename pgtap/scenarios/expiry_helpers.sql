@@ -82,7 +82,7 @@ begin
         select string_agg(
             coalesce((date_part('epoch', d.expires_at - pgbaton._now()) / 60)::text, '-'), ' ' order by j.id
         )
-        from pgbaton.live_jobs as j left join lateral pgbaton.job_deadlines(array[j.id]) as d on true
+        from pgbaton.live_jobs as j cross join lateral pgbaton.get_job(j.id) as d
         where j.id <> all (v_before)
     );
 end;

@@ -173,7 +173,6 @@ MODEL_NAMES = {
     "find_jobs": "FoundJobs",
     "first_deliveries": "FirstDelivery",
     "isolated_jobs": "IsolatedJob",
-    "job_deadlines": "JobDeadline",
     "job_statuses": "JobStatus",
     "job_type_stat": "JobTypeStats",
     "last_progress": "Progress",

@@ -68,14 +68,15 @@ create type pgbaton.job_dependency as (
     state pgbaton.job_state,
     resolution text,
     on_failed text,
-    is_settled boolean
+    is_settled boolean,
+    job_type text
 );
 comment on type pgbaton.job_dependency is
 'A job that waits or waited for another one: job_id for waits_for.
-queue, state, resolution: of the other job, not the one that was queried.
+queue, state, resolution, job_type: of the other job, not the one that was queried.
 on_failed: null once job_id no longer waits, and supersede if it waits for a claimed job that it could not replace.
 is_settled: it no longer waits for that job.
-May be null: queue, state, resolution, on_failed.';
+May be null: queue, state, resolution, on_failed, job_type.';
 
 create type pgbaton.blocked_job as (
     queue text,

@@ -18,15 +18,19 @@ create type pgbaton.listed_job as (
     ended_at timestamptz,
     worker_id text,
     error_message text,
-    holds_key boolean
+    holds_key boolean,
+    expires_at timestamptz,
+    preview text
 );
 comment on type pgbaton.listed_job is
 'A job in a list, without its payload and with at most 1,000 characters of its last error.
 resolution: how a failed job was resolved: skipped, deleted, requeued, purged or expired.
 max_attempts: null is unlimited.
 ended_at: when it finished or failed.
+expires_at: its deadline.
+preview: the first 200 characters of its payload as JSON text, if asked for; null if that is stored in more than 8 kB.
 May be null: singleton_key, resolution, max_attempts, run_at, claimed_at, started_at, ended_at, worker_id,
-error_message.';
+error_message, expires_at, preview.';
 
 create type pgbaton.dead_job as (
     id bigint,
@@ -61,15 +65,6 @@ comment on type pgbaton.failure_cause is
 'A group of dead letters whose errors differ only in ids and numbers.
 last_job_id, last_error: of the latest one.
 May be null: last_error.';
-
-create type pgbaton.payload_preview as (
-    id bigint,
-    preview text
-);
-comment on type pgbaton.payload_preview is
-'The start of a job''s payload.
-preview: up to 200 characters of JSON text; null for a large payload.
-May be null: preview.';
 
 create type pgbaton.ended_job as (
     id bigint,

@@ -159,15 +159,15 @@ def _is_name(field: str) -> bool:
     return field in NAMES or field == "id" or field.endswith("_id")
 
 
-def print_record(row: Any, as_json: bool, **more: Any) -> None:
-    """Prints all fields of one record, and `more`, leaving out the empty ones."""
+def print_record(row: Any, as_json: bool) -> None:
+    """Prints all fields of one record, leaving out the empty ones."""
     if as_json:
         print_json(row)
         return
     table = Table(box=None, show_header=False, pad_edge=False)
     table.add_column(style="bold")
     table.add_column(overflow="fold")
-    for name, value in [*_fields(row), *more.items()]:
+    for name, value in _fields(row):
         if isinstance(value, JsonText):
             value = read(value) if value in ("null", "[]") or value[0] == '"' else pretty(value)
         if value is None or value in ([], ""):

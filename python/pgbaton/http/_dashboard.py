@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from datetime import datetime
 from pathlib import Path
 from typing import Annotated, Any
 
-import psycopg
 from msgspec import Meta
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -14,9 +12,8 @@ from starlette.responses import FileResponse, Response
 
 from pgbaton._serde.json_text import JsonText, pretty
 from pgbaton._util.text import plain
-from pgbaton.errors import InvalidState, UnknownJob
 from pgbaton.http._events import Events
-from pgbaton.http._insights import causes_of, job_rows
+from pgbaton.http._insights import causes_of
 from pgbaton.http._requests import job_id
 from pgbaton.http._responses import answer
 from pgbaton.http._rights import rights_of
@@ -24,7 +21,6 @@ from pgbaton.http._routes import Route
 from pgbaton.http._search import Filter, InQueue, search_of
 from pgbaton.http._state import state_of
 from pgbaton.http._watch import for_browser
-from pgbaton.models import JobState
 
 STATIC = Path(__file__).parent / "static"
 KINDS = {".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
@@ -53,33 +49,16 @@ async def job(request: Request) -> Response:
     info = await client.get_job(wanted)
     attempts = await client.job_attempts(wanted, MAX_ATTEMPTS)
     dependencies = await client.job_dependencies(wanted, MAX_DEPENDENCIES)
-    related = {other for edge in dependencies for other in (edge.job_id, edge.waits_for)}
-    types = await client.list_jobs(sorted(related)) if related else []
-    deadlines = await client.job_deadlines([wanted])
     changes = await client.payload_changes(wanted)
-    causes: list[Any] | None = None
-    policy: str | None = None
-    failed_at: datetime | None = None
-    try:
-        causes = await causes_of(client, wanted)
-        policy = (await client.get_queue(info.queue)).policy
-        if info.state == JobState.FAILED and info.finished_at is None:
-            failed_at = (await client.get_dead_job(wanted)).failed_at
-    except psycopg.errors.InsufficientPrivilege, UnknownJob:
-        pass  # a role that only monitors this queue sees the job but not the reason
-    except InvalidState:
-        pass  # it was retried just now
+    key = info.singleton_key and await client.get_key(info.queue, info.singleton_key, 1)
     return answer(
         {
             "job": shown(info),
-            "causes": causes,
-            "policy": policy,
-            "failed_at": plain(failed_at),
-            "expires_at": plain(deadlines[0].expires_at) if deadlines else None,
+            "causes": await causes_of(client, wanted),
+            "key": for_browser(key),
             "attempts": [plain(attempt) for attempt in attempts],
             "payload_changes": [shown(change) for change in changes],
             "dependencies": [for_browser(dependency) for dependency in dependencies],
-            "job_types": {str(other.id): other.job_type for other in types},
             "at": (await state_of(request).clock()).isoformat(),
         }
     )
@@ -102,7 +81,8 @@ async def jobs(request: Request, query: JobsQuery) -> Response:
     """GET /ui/jobs"""
     client = state_of(request).client
     found = await client.find_jobs(search_of(query), query.limit, query.after, max_calls=1)
-    return answer({"jobs": await job_rows(client, found.job_ids), "next_after": found.next_after})
+    rows = await client.list_jobs(found.job_ids, with_preview=True)
+    return answer({"jobs": for_browser(rows), "next_after": found.next_after})
 
 
 class DeadQuery(InQueue):

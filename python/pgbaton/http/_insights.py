@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 from typing import Annotated, Any
@@ -46,15 +45,6 @@ THROUGHPUT = """
 """
 
 
-async def job_rows(client: AsyncClient, job_ids: Sequence[int]) -> list[dict[str, Any]]:
-    """The rows of `list_jobs`, each with the start of its payload as `preview`."""
-    if not job_ids:
-        return []
-    rows = await client.list_jobs(job_ids)
-    previews = {row.id: row.preview for row in await client.preview_payloads(job_ids)}
-    return [for_browser(row) | {"preview": previews.get(row.id)} for row in rows]
-
-
 async def causes_of(client: AsyncClient, job_id: int) -> list[Any] | None:
     """Why a job waits; None if the role may not ask or the job is gone."""
     try:
@@ -83,19 +73,20 @@ async def key(request: Request, query: KeyQuery) -> Response:
     state = state_of(request)
     client = state.client
     info = await client.get_key(queue_of(request), query.key, query.limit)
-    holder = [] if info.holder_id is None else await job_rows(client, [info.holder_id])
-    attempts = await client.job_attempts(int(holder[0]["id"]), MAX_ATTEMPTS) if holder else []
-    first = [info.holder_id] if info.holder_id is not None else info.waiting_ids[:1]
-    causes = await causes_of(client, first[0]) if first else None
+    line = [*([] if info.holder_id is None else [info.holder_id]), *info.waiting_ids]
+    jobs = await client.list_jobs(line, with_preview=True)
+    holder = jobs.pop(0) if jobs and jobs[0].id == info.holder_id else None
+    attempts = await client.job_attempts(holder.id, MAX_ATTEMPTS) if holder else []
+    causes = await causes_of(client, line[0]) if line else None
     locked = await client.why_key_locked(info.queue, info.singleton_key)
     return answer(
         {
             "key": for_browser(info),
             "locked": locked,
             "causes": causes or [],
-            "holder": holder[0] if holder else None,
+            "holder": for_browser(holder),
             "attempts": for_browser(attempts),
-            "waiting": await job_rows(client, info.waiting_ids),
+            "waiting": for_browser(jobs),
             "at": (await state.clock()).isoformat(),
         }
     )

@@ -440,17 +440,6 @@ class JobAttempt:
 
 
 @dataclass(frozen=True, slots=True)
-class JobDeadline:
-    """A row of `job_deadlines`."""
-
-    __module__ = "pgbaton.models"
-
-    id: int
-    expires_at: datetime
-    """the time from which no attempt of the job starts."""
-
-
-@dataclass(frozen=True, slots=True)
 class JobDependency:
     """A job that waits or waited for another one: job_id for waits_for."""
 
@@ -470,6 +459,8 @@ class JobDependency:
     """
     is_settled: bool
     """it no longer waits for that job."""
+    job_type: str | None
+    """of the other job, not the one that was queried."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -524,6 +515,10 @@ class JobInfo:
     """
     snoozed_since: datetime | None
     """when the first of these snoozes began."""
+    expires_at: datetime | None
+    """its deadline, from which no attempt starts."""
+    failed_at: datetime | None
+    """since when it is a dead letter."""
 
     @property
     def tenant(self) -> str | None:
@@ -767,6 +762,12 @@ class ListedJob:
     worker_id: str | None
     error_message: str | None
     holds_key: bool
+    expires_at: datetime | None
+    """its deadline."""
+    preview: str | None
+    """the first 200 characters of its payload as JSON text, if asked for; None if that is stored in
+    more than 8 kB.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -844,17 +845,6 @@ class PayloadChange:
     """the role that called."""
     reason: str | None
     old_payload: Any
-
-
-@dataclass(frozen=True, slots=True)
-class PayloadPreview:
-    """The start of a job's payload."""
-
-    __module__ = "pgbaton.models"
-
-    id: int
-    preview: str | None
-    """up to 200 characters of JSON text; None for a large payload."""
 
 
 @dataclass(frozen=True, slots=True)

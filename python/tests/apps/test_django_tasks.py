@@ -50,7 +50,7 @@ def test_an_expired_task_has_failed(shop):
     later = own.using(run_after=LATER).enqueue(2)
     late = own.using(expires_at=LATER.replace(year=2020)).enqueue(2)
     client = Client(connection=shop)
-    assert client.job_deadlines([int(later.id)])[0].expires_at == LATER + timedelta(hours=1)
+    assert client.get_job(int(later.id)).expires_at == LATER + timedelta(hours=1)
     assert client.claim_job_batch("w", ["default"]) == []
     late.refresh()
     assert (late.status, late.errors[-1].exception_class) == ("FAILED", TimeoutError)

@@ -31,7 +31,7 @@ def test_the_deadline_of_a_record_wins_over_the_option(run, client):
     given = ("enqueue", "mail", "--file", "-", "--format", "csv", "--jobs")
     rows = "payload,expires_at,expires_in\n1,2090-01-01T03:00Z,\n2,,2 hours\n3,,\n"
     ids = run.out(*given, "--at", FUTURE.isoformat(), "--expires-in", "1 hour", input=rows)
-    found = client.job_deadlines(map(int, ids.split()))
+    found = client.list_jobs(map(int, ids.split()))
     assert [row.expires_at for row in found] == [FUTURE + n * HOUR for n in (3, 2, 1)]
     refused = run(*given, input="payload,expires_at\n1,01/02/2030\n")
     assert refused.exit_code != 0
@@ -40,7 +40,7 @@ def test_the_deadline_of_a_record_wins_over_the_option(run, client):
 
 def test_a_schedule_takes_a_duration(run, client):
     run.out("schedule", "create", "s", "mail", "@daily", "--expires-in", "1 hour")
-    assert len(client.job_deadlines([client.run_schedule("s")])) == 1
+    assert client.get_job(client.run_schedule("s")).expires_at
 
 
 def test_waiting_for_an_expired_task_raises(client, dsn):
@@ -55,7 +55,7 @@ def test_waiting_for_an_expired_task_raises(client, dsn):
     assert fresh.result(client) == 1
     with pytest.raises(JobNotCompleted, match="expired"):
         late.result(client)
-    assert len(client.job_deadlines([client.run_schedule("mail/send")])) == 1
+    assert client.get_job(client.run_schedule("mail/send")).expires_at
 
 
 def test_rescheduling_past_the_deadline_is_refused(run, client):

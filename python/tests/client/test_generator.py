@@ -38,20 +38,20 @@ def python(tree: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 @pytest.mark.slow
 def test_a_new_argument_and_a_new_column_need_no_edit_of_the_client(tree: Path) -> None:
-    function = tree / "functions/monitor/job_deadlines.sql"
-    edit(function, "job_ids bigint[]", "job_ids bigint[], within interval default '1 day'")
-    edit(function, "expires_at timestamptz", "expires_at timestamptz, time_left interval")
+    function = tree / "functions/operator/cancel_jobs.sql"
+    edit(function, "out cancelled", "within interval default '1 day', out cancelled")
+    edit(function, "unknown_job_ids bigint[]", "unknown_job_ids bigint[], out time_left interval")
     lines = "-- within: how far ahead.\n-- time_left: until then.\n-- May be null: time_left.\n"
     edit(function, "create or replace", f"{lines}create or replace")
 
     stale = python(tree, "make_sync.py", "--check")
     assert stale.returncode == 1
-    assert "sync/monitor.py is not what `make sync` writes" in stale.stderr
+    assert "sync/operator.py is not what `make sync` writes" in stale.stderr
     assert python(tree, "make_sync.py").returncode == 0
 
     show = (
-        "import inspect, pgbaton; print(pgbaton.JobDeadline.__annotations__);"
-        " print(inspect.getsource(pgbaton.Client.job_deadlines))"
+        "import inspect, pgbaton; print(pgbaton.CancelOutcome.__annotations__);"
+        " print(inspect.getsource(pgbaton.Client.cancel_jobs))"
     )
     shown = python(tree, "-c", show).stdout
     assert "'time_left': 'timedelta | None'" in shown

@@ -70,9 +70,8 @@ class Scene:
 
     def state(self, job_id):
         job = self.client.get_job(job_id)
-        deadlines = [row.expires_at for row in self.client.job_deadlines([job_id])]
         left = job.max_attempts - job.attempt + (job.state == "active")
-        return job, deadlines, left
+        return job, job.expires_at, left
 
 
 def dead(scene):
@@ -112,9 +111,9 @@ def observe(scene, row, choice):
     scene.add_later_job()
     if prepare:
         prepare(scene)
-    old, old_deadlines, old_left = scene.state(scene.id)
+    old, old_deadline, old_left = scene.state(scene.id)
     job_id = act(scene, choice) or scene.id
-    new, deadlines, left = scene.state(job_id)
+    new, deadline, left = scene.state(job_id)
     scene.pass_time("10 minutes")
     [first] = scene.client.claim_job_batch("w", ["q"])
     parents = [one.waits_for for one in scene.client.job_dependencies(job_id)]
@@ -123,7 +122,7 @@ def observe(scene, row, choice):
     has_ended = new.finished_at is not None
     return [
         "None" if old.events_count is None else {7: "Kept", None: "Removed"}[new.events_count],
-        "Kept" if deadlines == old_deadlines else "Its own" if deadlines else "Removed",
+        "Kept" if deadline == old_deadline else "Its own" if deadline else "Removed",
         "Its own" if marks != MARKS else "Adapted" if is_adapted else "Kept",
         "None" if has_ended else "All" if job_id != scene.id and left == 5
         else {-1: "One fewer", 0: "Unchanged", 1: "One more"}[left - old_left],

@@ -133,9 +133,7 @@ LISTS = {
     },
     "completed": {
         "delete_jobs finished": "delete_jobs(job_ids => <ids>)",
-        "list_jobs": "list_jobs(<ids>)",
-        "preview_payloads": "preview_payloads(<ids>)",
-        "job_deadlines": "job_deadlines(<ids>)",
+        "list_jobs": "list_jobs(<ids>, true)",
         "job_outcomes": "job_outcomes(<ids>)",
         "wait_for_outcomes": "wait_for_outcomes(<ids>, '0')",
         "wait_for_results": "wait_for_results(<ids>, repeat('t', 16), '0')",

@@ -24,7 +24,6 @@ CLAIMED = {
 WAITING = {
     "cancel_jobs": "select pgbaton.cancel_jobs(job_ids => %(ids)s)",
     "first_deliveries": "select pgbaton.first_deliveries(%(queue)s, %(ids)s)",
-    "job_deadlines": "select pgbaton.job_deadlines(%(ids)s)",
     "job_statuses": "select pgbaton.job_statuses(%(ids)s)",
     "list_blocked_keys": "select pgbaton.list_blocked_keys(%(ids)s)",
     "retry_first": "select pgbaton.retry_first(%(queue)s, %(ids)s)",
@@ -35,8 +34,7 @@ WAITING = {
 }
 ENDED = {
     "delete_jobs": "select pgbaton.delete_jobs(job_ids => %(ids)s)",
-    "list_jobs": "select pgbaton.list_jobs(%(ids)s)",
-    "preview_payloads": "select pgbaton.preview_payloads(%(ids)s)",
+    "list_jobs": "select pgbaton.list_jobs(%(ids)s, true)",
     "job_outcomes": "select pgbaton.job_outcomes(%(ids)s)",
     "wait_for_outcomes": "select pgbaton.wait_for_outcomes(%(ids)s, '0')",
     "wait_for_results": "select pgbaton.wait_for_results(%(ids)s, repeat('t', 16), '0')",

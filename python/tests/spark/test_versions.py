@@ -59,7 +59,8 @@ def test_deadlines(spark, dsn, conn, queues, way):
     queue.enqueue(df, dsn, "orders", expires_at="at", expires_in="ttl", **given)
     first, second = conn.execute(
         "select d.expires_at, d.expires_at - j.created_at"
-        " from pgbaton.jobs as j, pgbaton.job_deadlines(array[j.id]) as d order by j.singleton_key"
+        " from pgbaton.jobs as j, pgbaton.get_job(j.id) as d"
+        " where d.expires_at is not null order by j.singleton_key"
     )
     assert first[0] == datetime(1970, 1, 1, 0, 0, 0, 1, UTC)
     assert abs(second[1] - timedelta(days=2)) < timedelta(minutes=1)

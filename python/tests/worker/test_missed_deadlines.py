@@ -57,8 +57,8 @@ def test_the_last_possible_attempt_is_an_error(dsn, client, caplog, kind, expire
     else:
         assert worker.run(burst=True).failed == 2 * expire_early
     [failure] = heard.expired
-    [deadline] = client.job_deadlines([late])
-    assert (failure.job.id, failure.missed_deadline) == (late, deadline.expires_at)
+    deadline = client.get_job(late).expires_at
+    assert (failure.job.id, failure.missed_deadline) == (late, deadline)
     assert "no address for ann" in failure.message
     assert not failure.is_final
     assert [one.job.id for one in heard.errors] == [late, behind][: 1 + expire_early]

@@ -23,7 +23,8 @@ begin
             select d.dedup_id from pgbaton.dedup as d
             where d.job_id = j.id and d.queue_id = q.id
             limit 1
-        ), h.resolution, (j.options).headers, r.snooze_count, r.snoozed_since
+        ), h.resolution, (j.options).headers, r.snooze_count, r.snoozed_since, j.expires_at,
+        case when s.state = 'failed' then s.changed_at end
     into v_info
     from pgbaton.job as j
     -- Lateral lookups, because a join would read all lanes when the statistics say that there are few.

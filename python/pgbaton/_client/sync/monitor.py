@@ -27,7 +27,6 @@ from pgbaton.models import (
     Finding,
     HealthCheck,
     JobAttempt,
-    JobDeadline,
     JobDependency,
     JobInfo,
     JobOutcome,
@@ -41,7 +40,6 @@ from pgbaton.models import (
     ListedTenantFailures,
     LiveStat,
     PayloadChange,
-    PayloadPreview,
     QueueHistoryPoint,
     QueueInfo,
     QueueStat,
@@ -252,7 +250,7 @@ class MonitorCalls(Caller):
                 max_attempts, payload, created_at, run_at, claimed_at, lease_until, lease_token,
                 state, result, error_message, progress, current_stage, events_count, retry_count,
                 last_retry_at, worker_id, started_at, finished_at, holds_key, dedup_id,
-                resolution, headers, snooze_count, snoozed_since.
+                resolution, headers, snooze_count, snoozed_since, expires_at, failed_at.
         """
         return self._row(JobInfo, "get_job", {"job_id": integer(job_id)})
 
@@ -384,28 +382,11 @@ class MonitorCalls(Caller):
             with_lost=boolean(with_lost),
         )
 
-    def job_deadlines(self, job_ids: Iterable[int]) -> list[JobDeadline]:
-        """The deadlines of these live or finished jobs, in the given order.
-
-        Jobs without one, and unknown jobs, are left out.
-
-        expires_at: the time from which no attempt of the job starts.
-
-        Raises psycopg.errors.NullValueNotAllowed or psycopg.errors.ArraySubscriptError.
-
-        Args:
-            job_ids (Iterable[int]): the jobs' ids.
-
-        Returns:
-            list[JobDeadline]: with the fields id, expires_at.
-        """
-        return self._rows(JobDeadline, "job_deadlines", {"job_ids": integers(job_ids)})
-
     def job_dependencies(self, job_id: int, max_rows: int | None = None) -> list[JobDependency]:
         """The jobs that a job waits or waited for, then the jobs that wait or waited for it, up to
         max_rows (at most 10,000) of each.
 
-        The other job's queue and state are None if you cannot access its queue.
+        The other job's queue, state and type are None if you cannot access its queue.
 
         Raises UnknownJob (no such job), psycopg.errors.NullValueNotAllowed or
         psycopg.errors.InvalidParameterValue.
@@ -416,7 +397,7 @@ class MonitorCalls(Caller):
 
         Returns:
             list[JobDependency]: with the fields job_id, waits_for, queue, state, resolution,
-                on_failed, is_settled.
+                on_failed, is_settled, job_type.
         """
         return self._rows(
             JobDependency,
@@ -555,7 +536,9 @@ class MonitorCalls(Caller):
         """
         return self._rows(KvEntry, "kv_list", {"prefix": texts(prefix)})
 
-    def list_jobs(self, job_ids: Iterable[int]) -> list[ListedJob]:
+    def list_jobs(
+        self, job_ids: Iterable[int], with_preview: bool | None = None
+    ) -> list[ListedJob]:
         """The live or finished jobs with these ids, in the given order, without payloads; unknown
         ids are omitted.
 
@@ -565,13 +548,19 @@ class MonitorCalls(Caller):
 
         Args:
             job_ids (Iterable[int]): the jobs' ids.
+            with_preview (bool): whether to read the start of each payload. Default false.
 
         Returns:
             list[ListedJob]: with the fields id, queue, job_type, tags, priority, singleton_key,
                 state, resolution, attempt, max_attempts, created_at, run_at, claimed_at,
-                started_at, ended_at, worker_id, error_message, holds_key.
+                started_at, ended_at, worker_id, error_message, holds_key, expires_at, preview.
         """
-        return self._rows(ListedJob, "list_jobs", {"job_ids": integers(job_ids)})
+        return self._rows(
+            ListedJob,
+            "list_jobs",
+            {"job_ids": integers(job_ids)},
+            with_preview=boolean(with_preview),
+        )
 
     def list_tenant_failures(
         self,
@@ -729,22 +718,6 @@ class MonitorCalls(Caller):
                 old_payload.
         """
         return self._rows(PayloadChange, "payload_changes", {"job_id": integer(job_id)})
-
-    def preview_payloads(self, job_ids: Iterable[int]) -> list[PayloadPreview]:
-        """The first 200 characters of these jobs' payloads as JSON text, in the given order;
-        unknown jobs are left out.
-
-        A payload that is stored in more than 8 kB is not read, and its preview is None.
-
-        Raises psycopg.errors.NullValueNotAllowed or psycopg.errors.ArraySubscriptError.
-
-        Args:
-            job_ids (Iterable[int]): the jobs' ids.
-
-        Returns:
-            list[PayloadPreview]: with the fields id, preview.
-        """
-        return self._rows(PayloadPreview, "preview_payloads", {"job_ids": integers(job_ids)})
 
     def queue_history(
         self, queue: str, period: Interval | None = None, step: Interval | None = None

@@ -401,7 +401,8 @@ class OperatorCalls(Caller):
         return self._values(str, "get_blocked_keys", {"queue": text(queue)})
 
     def get_dead_job(self, job_id: int) -> DeadJob:
-        """A dead letter.
+        """A dead letter, for a role that may operate its queue; get_job needs the right to monitor
+        it.
 
         Raises UnknownJob (no such job), InvalidState (not failed) or
         psycopg.errors.NullValueNotAllowed.

@@ -6,10 +6,10 @@ const MAX_DRAWN = 6;
 
 const named = (type) => (type ? `${type} ` : null);
 
-export function dependencyGraph(job, dependencies, types) {
+export function dependencyGraph(job, dependencies) {
   if (dependencies.length === 0) return [];
-  const parents = side("Depends on", dependencies.filter((edge) => edge.job_id === job.id), "waits_for", types);
-  const children = side("Dependents", dependencies.filter((edge) => edge.job_id !== job.id), "job_id", types);
+  const parents = side("Depends on", dependencies.filter((edge) => edge.job_id === job.id), "waits_for");
+  const children = side("Dependents", dependencies.filter((edge) => edge.job_id !== job.id), "job_id");
   const self = el("div", { class: "node self" }, el("b", {}, `Job ${job.id}`), " ", named(job.job_type), stateBadge(job));
   return [
     el("h3", {}, "Dependencies"),
@@ -18,9 +18,9 @@ export function dependencyGraph(job, dependencies, types) {
   ];
 }
 
-function side(title, all, idField, types) {
+function side(title, all, idField) {
   const node = (edge) => el(
-    "li", { class: "node" }, jobLink(edge[idField]), " ", named(types[edge[idField]]),
+    "li", { class: "node" }, jobLink(edge[idField]), " ", named(edge.job_type),
     edge.state === null ? "deleted or not visible" : stateBadge(edge), " ", el("span", { class: "quiet" }, edge.queue ?? ""),
   );
   const list = (some, label) => el("ul", { class: "others", "aria-label": label }, ...some.map(node));

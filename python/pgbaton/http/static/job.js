@@ -24,10 +24,10 @@ export async function openJob(id) {
   setText($("#job-title"), `Job ${id}`);
   try {
     const found = await askJson(`ui/jobs/${encodeURIComponent(id)}`);
-    const [isPaused, audit] = await Promise.all([keyIsPaused(found.job), auditOf(id, found.job)]);
+    const audit = await auditOf(id, found.job);
     if (!isLast()) return;
     setNow(found.at); // a picture may be older: a job that was let run just now would still be later
-    where.replaceChildren(...detail({ ...found, isPaused, audit }));
+    where.replaceChildren(...detail({ ...found, audit }));
   } catch (error) {
     if (isLast()) where.replaceChildren(el("p", { class: "bad" }, error.message));
   }
@@ -37,18 +37,13 @@ export function openAgain() {
   return shownId === null ? null : openJob(shownId);
 }
 
-async function keyIsPaused(job) {
-  if (job.singleton_key === null || !may("list_paused_keys", job.queue)) return false;
-  const keys = await askJson(`ui/paused?${new URLSearchParams({ queue: job.queue })}`);
-  return keys.some((key) => key.singleton_key === job.singleton_key);
-}
-
 async function auditOf(id, job) {
   if (!may("list_audit", job.queue)) return [];
   return (await askJson(`ui/audit?${new URLSearchParams({ job: id })}`)).rows;
 }
 
-function detail({ job, causes = null, policy, failed_at: failedAt, expires_at: expiresAt, attempts, dependencies, job_types: types = {}, payload_changes: changes = [], isPaused, audit }) {
+function detail({ job, causes, key, attempts, dependencies, payload_changes: changes, audit }) {
+  const isPaused = Boolean(key?.paused_at);
   const headers = Object.entries(job.headers ?? {}).map(([name, value]) => `${name}: ${value}`).join(", ");
   const [error, snoozedFor] = messagesOf(job, attempts);
   const facts = [
@@ -59,7 +54,7 @@ function detail({ job, causes = null, policy, failed_at: failedAt, expires_at: e
     ["Tags", job.tags.join(", ") || null],
     ["Priority", String(job.priority)],
     ["Attempts", job.max_attempts === null ? String(job.attempt) : `${job.attempt} of ${job.max_attempts}`],
-    ["Deadline", expiresAt ? timeOf(expiresAt) : null],
+    ["Deadline", job.expires_at ? timeOf(job.expires_at) : null],
     ["Snoozed", job.snooze_count ? el("span", {}, job.snooze_count === 1 ? "once, " : `${job.snooze_count} times, first `, timeOf(job.snoozed_since), snoozedFor === null ? "" : `: ${snoozedFor}`) : null],
     ["Progress", job.progress === null ? null : `${job.progress} %${job.current_stage ? `, ${job.current_stage}` : ""}`],
     ["Deduplication id", job.dedup_id],
@@ -69,10 +64,10 @@ function detail({ job, causes = null, policy, failed_at: failedAt, expires_at: e
   for (const [name, value] of facts) {
     if (value !== null) list.append(el("dt", {}, name), el("dd", {}, value));
   }
-  const parts = [...whyOf(job, causes), actions(job, policy, dependencies, isPaused), list];
-  parts.push(el("h3", {}, "Time"), ...timeBar(job, failedAt, attempts));
-  parts.push(el("ol", { class: "history" }, ...happenings(job, failedAt, error)));
-  parts.push(...dependencyGraph(job, dependencies, types));
+  const parts = [...whyOf(job, causes), actions(job, key?.policy, dependencies, isPaused), list];
+  parts.push(el("h3", {}, "Time"), ...timeBar(job, attempts));
+  parts.push(el("ol", { class: "history" }, ...happenings(job, error)));
+  parts.push(...dependencyGraph(job, dependencies));
   if (attempts.length > 0) parts.push(el("h3", {}, "Attempts"), attemptList(job, attempts));
   if (audit.length > 0) parts.push(el("h3", {}, "Audit log"), entryList(audit));
   parts.push(el("h3", {}, "Payload"), ...jsonView(job.payload));
@@ -94,7 +89,7 @@ function whyOf(job, causes) {
 }
 
 function actions(job, policy, dependencies, isPaused) {
-  const isDead = job.state === "failed" && job.finished_at === null;
+  const isDead = job.failed_at !== null;
   const state = job.state === "failed" && !isDead ? "given_up" : job.state;
   const waits = dependencies.some((one) => one.job_id === job.id && one.on_failed !== null && !one.is_settled);
   const isLater = job.run_at !== null && Date.parse(job.run_at) > now() && LATER.includes(state);
@@ -112,9 +107,9 @@ function actions(job, policy, dependencies, isPaused) {
 // Time -----------------------------------------------------------------------------------------
 
 // What the job did, as [kind, from, to] in milliseconds: it scheduled, in line, ran, or was between attempts.
-function stretches(job, failedAt, attempts) {
+function stretches(job, attempts) {
   const at = (instant) => Date.parse(instant);
-  const end = job.finished_at ?? failedAt;
+  const end = job.finished_at ?? job.failed_at;
   const until = end === null ? now() : at(end);
   const runs = attempts.filter((attempt) => attempt.claimed_at !== null).reverse();
   const known = [];
@@ -138,8 +133,8 @@ function stretches(job, failedAt, attempts) {
 
 const KINDS = { later: "scheduled", line: "queued", ran: "ran", failed: "ran and failed", lost: "ran and lost its lease", between: "between attempts" };
 
-function timeBar(job, failedAt, attempts) {
-  const found = stretches(job, failedAt, attempts);
+function timeBar(job, attempts) {
+  const found = stretches(job, attempts);
   if (found.length === 0) return [];
   const [begin, end] = [found[0][1], found.at(-1)[2]];
   const sums = new Map();
@@ -183,13 +178,13 @@ function messagesOf(job, attempts) {
   return [error, job.error_message === error ? null : job.error_message];
 }
 
-function happenings(job, failedAt, lastError) {
+function happenings(job, lastError) {
   const by = job.worker_id === null ? "" : ` by ${job.worker_id}`;
   const error = lastError === null ? "" : `: ${lastError}`;
   const happened = [
     [job.created_at, "enqueued"],
-    [job.last_retry_at === failedAt ? null : job.last_retry_at, `an attempt failed${error}`],
-    [failedAt, `permanently failed${error}`],
+    [job.last_retry_at === job.failed_at ? null : job.last_retry_at, `an attempt failed${error}`],
+    [job.failed_at, `permanently failed${error}`],
     [job.claimed_at, `claimed${by}, attempt ${job.attempt}`],
     [job.started_at, "started"],
     [job.run_at, Date.parse(job.run_at) > now() ? "will run" : "was due"],

@@ -65,7 +65,8 @@ def test_a_child_may_have_a_deadline(db):
     client.create_queue("q")
     child = {"after": [client.enqueue_job("q")], "expires_at": DEADLINE}
     ids = [client.enqueue_job("q", **child), *client.enqueue_jobs("q", [child, child])]
-    assert len(ids) == len(client.job_deadlines(client.find_jobs({"queue": "q"}).job_ids)) == 3
+    jobs = client.list_jobs(client.find_jobs({"queue": "q"}).job_ids)
+    assert len(ids) == sum(job.expires_at is not None for job in jobs) == 3
 
 
 def test_a_bulk_action_passes_over_the_jobs_that_could_not_start(db):
