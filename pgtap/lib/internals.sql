@@ -305,9 +305,20 @@ select
     (select count(*) from pgbaton.enqueue_duplicate) as duplicates,
     (select count(*) from pgbaton.timed_pause) as timed_pauses;
 
+-- Runs one task of run_maintenance on the rows that it finds, and returns its counts. Raises if it fails.
+create or replace function tap.run_task(task text) returns jsonb
+language plpgsql as $$
+declare
+    v_result constant jsonb := pgbaton._run_periodic_task(task, pgbaton._now(), '{}', null);
+begin
+    assert coalesce(v_result -> 'failed', '{}') = '{}', v_result;
+    return v_result;
+end;
+$$;
+
 -- Gives each key that has lost its holder an event, and leaves that to the next claim.
 create or replace function tap.restore_key_events() returns void
-language sql as $$ select pgbaton._repair_keys(pgbaton._keys_to_repair(100)) $$;
+language sql as $$ select tap.run_task('repair_keys') $$;
 
 -- Leaves a backlog of unprocessed key events in a queue.
 create or replace function tap.add_key_events(queue text, events integer) returns void
@@ -353,10 +364,14 @@ as $$ begin return (select count(*) from pgbaton.lost_attempt); end $$;
 -- The cleanup of Spark's runs and staged rows that maintenance does. Returns how many chunks it dropped.
 create or replace function tap.clean_up_runs()
 returns bigint
-language sql volatile
+language plpgsql volatile
 as $$
-    select pgbaton._delete_runs(pgbaton._now(), pgbaton._old_runs(pgbaton._now()));
-    select pgbaton._drop_chunks(pgbaton._old_chunks(pgbaton._now()));
+declare
+    v_before constant bigint := (select count(*) from pgbaton.spark_chunk);
+begin
+    perform tap.run_task('delete_old_spark_runs'), tap.run_task('delete_old_spark_chunks');
+    return v_before - (select count(*) from pgbaton.spark_chunk);
+end;
 $$;
 
 -- The findings on long waits that fail no check, with all of their words.

@@ -119,7 +119,7 @@ async def is_clock_moved(target: Target) -> bool:
 
 
 async def run_schedules(target: Target) -> None:
-    await target.rows("select from pgbaton._run_schedules(pgbaton._now())")
+    await target.rows("select from pgbaton._maintain_run_schedules(pgbaton._now())")
 
 
 @cache

@@ -834,7 +834,7 @@ class Machine(RuleBasedStateMachine):
             self.other.commit()
             if self.model.now - self.model.hidden[0].since >= 5:
                 # Watermarks pass a transaction this old. The next sweep, within ten seconds, does:
-                self.rows("select pgbaton._recheck_watermarks('3')")
+                self.rows("select pgbaton._maintain_rewind_lanes(now(), '3')")
             self.model.reveal()
         else:
             self.other.rollback()

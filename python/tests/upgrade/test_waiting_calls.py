@@ -58,9 +58,7 @@ def failures_of(statements, dsn, change):
 @routes(f"{frozen.LAST} plain")
 def test_every_call_that_writes_outlasts_the_upgrade(route):
     upgrade = _assemble.upgrade_statements(route.tree).encode()
-    failures = failures_of(dict(calls()), route.install(route.old, "waiting"), upgrade)
-    # Maintenance may name a step that is gone. Its caller comes back in a minute.
-    assert {name: text for name, text in failures.items() if "maintenance step" not in text} == {}
+    assert failures_of(dict(calls()), route.install(route.old, "waiting"), upgrade) == {}
 
 
 def test_a_new_field_of_a_row_that_is_built_by_position_is_noticed(dsn):

@@ -390,7 +390,7 @@ def test_jobs_run_during_slow_maintenance(dsn, client, monkeypatch):
 
 def test_broken_maintenance_stops_no_jobs(own_dsn: str, caplog: pytest.LogCaptureFixture) -> None:
     with psycopg.connect(own_dsn) as admin:
-        admin.execute("drop function pgbaton._run_schedules")
+        admin.execute("drop function pgbaton._maintain_run_schedules")
     worker = Worker(own_dsn)
     worker.handler("mail")(lambda job: None)
     with Client(own_dsn) as client:

@@ -31,9 +31,9 @@ def backlog(client, conn):
     ("done", "took", "usual", "seconds"),
     [
         ({"scheduled": 1}, 5, 60, 60),
-        ({"unfinished": ["retention"]}, 0.1, 60, 1),
-        ({"unfinished": ["retention"]}, 5, 60, 5),
-        ({"unfinished": ["retention"]}, 5, 2, 2),
+        ({"unfinished": ["sweep"]}, 0.1, 60, 1),
+        ({"unfinished": ["sweep"]}, 5, 60, 5),
+        ({"unfinished": ["sweep"]}, 5, 2, 2),
     ],
 )
 def test_the_pause_is_as_long_as_the_call(done, took, usual, seconds):
@@ -72,7 +72,7 @@ def test_a_repeating_maintain_continues_before_its_interval(dsn, capsys):
     with Client(dsn) as client:
         pauses = [_workers._maintain_and_say(client, 3600) for _ in range(3)]
     assert [pause < 3600 for pause in pauses] == [True, True, False]
-    assert "scheduled 1000, schedules unfinished" in capsys.readouterr().out
+    assert "scheduled 1000, run_schedules unfinished" in capsys.readouterr().out
 
 
 @pytest.mark.usefixtures("backlog")

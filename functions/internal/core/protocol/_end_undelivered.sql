@@ -9,7 +9,7 @@ declare
 begin
     perform pgbaton._fail_undeliverable(spans);
     if v_queue_ids is not null and pgbaton._is_read_committed() then
-        perform pgbaton._try_step('deadlines', pgbaton._now(), to_jsonb(v_queue_ids::text[])::text, max_spans => 1000);
+        perform pgbaton._try_task('expire_late_jobs', pgbaton._now(), v_queue_ids::text[], max_rows => 1000);
     end if;
     return v_queue_ids is not null;
 end;

@@ -45,7 +45,7 @@ begin
     return case
         when not found then false
         when pgbaton._maintained_recently(v_now) then true
-        else pgbaton._maintain_if_idle(v_now)
+        else pgbaton._claim_maintenance_if_idle(v_now)
     end;
 end;
 $$;

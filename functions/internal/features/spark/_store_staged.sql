@@ -16,7 +16,7 @@ begin
     if not pgbaton._accepts_stored_jobs(queue, singleton_keys, run_ats) then
         return null;
     end if;
-    -- Staging does not hold the queue's policy lock, so this lock keeps _delete_idle_lanes from deleting the lane.
+    -- Staging does not hold the queue's policy lock, so this lock keeps maintenance from deleting the lane.
     perform pg_advisory_xact_lock_shared(pgbaton._advisory_class('maintenance'), 3), pgbaton._require_sequences();
     v_lane_id := pgbaton._lane_id(queue, priority, job_type, tags::text[]);
     if not pgbaton._is_read_committed() then

@@ -31,28 +31,28 @@ begin
         v_has_due := pgbaton._first_deferred_turn(v_due_from, at) is not null;
     end if;
     if v_has_due then
-        v_failed := coalesce(pgbaton._run_claim_task(
-            'due jobs', at, v_due_from, least(200, pgbaton._row_limit_in_time(10000))
+        v_failed := coalesce(pgbaton._run_or_defer(
+            'make_jobs_due', at, v_due_from, least(200, pgbaton._row_limit_in_time(10000))
         ) -> 'failed', '{}');
     end if;
     if v_has_released or v_has_due then
         v_failed := v_failed || coalesce(
-            pgbaton._run_claim_task('released keys', at, first_event_id => v_released_from) -> 'failed', '{}'
+            pgbaton._run_or_defer('process_events', at, first_event_id => v_released_from) -> 'failed', '{}'
         );
     end if;
     if v_release_horizon >= v_released_from + 16 then
         perform pgbaton._record_event_watermark(v_released_from, at);
     end if;
     if v_has_ended then
-        v_failed := v_failed || coalesce(pgbaton._run_claim_task(
-            'ended leases', at, v_leases_from, least(100, pgbaton._row_limit_in_time(1000))
+        v_failed := v_failed || coalesce(pgbaton._run_or_defer(
+            'recover_leases', at, v_leases_from, least(100, pgbaton._row_limit_in_time(1000))
         ) -> 'failed', '{}');
     end if;
     if v_is_sweep_due then
         perform pgbaton._sweep();
     end if;
     if v_failed <> '{}' then
-        perform pgbaton._try_step('note of failures', at, v_failed::text);
+        perform pgbaton._try_task('record_failures', at, v_failed);
     end if;
     perform pgbaton._record_time_watermarks(v_due_from, v_has_due, v_leases_from, v_has_ended, at, v_began_before);
 end;

@@ -9,9 +9,9 @@ declare
     v_failed jsonb;
 begin
     if v_floor is not null and exists (select from pgbaton.baton_release as r where r.id >= v_floor) then
-        v_failed := pgbaton._run_claim_task('released keys', pgbaton._now(), first_event_id => v_floor) -> 'failed';
+        v_failed := pgbaton._run_or_defer('process_events', pgbaton._now(), first_event_id => v_floor) -> 'failed';
         if v_failed is not null then
-            perform pgbaton._try_step('note of failures', pgbaton._now(), v_failed::text);
+            perform pgbaton._try_task('record_failures', pgbaton._now(), v_failed);
         end if;
     end if;
 end;

@@ -11,10 +11,10 @@ begin
         return least(pgbaton._cron_interval(schedule.cron), '1 minute');
     end if;
     if schedule.next_run_at <= at then
-        v_failure := jsonb_path_query_first(pgbaton._try_step('schedule', at, schedule.name), '$.failed.*');
+        v_failure := pgbaton._try_task('run_schedule', at, schedule.name) #> '{failed, run_schedule}';
     end if;
     if v_failure is not null then
-        perform pgbaton._record_schedule_error(v_failure || jsonb_build_object('name', schedule.name));
+        update pgbaton.schedule as s set last_error = v_failure ->> 'message' where s.name = schedule.name;
         return interval '5 seconds';
     end if;
     return (

@@ -47,8 +47,8 @@ begin
         end if;
         v_tried := v_tried + 1;
         -- After five lock timeouts, stop waiting for locks.
-        v_result := pgbaton._try_step(
-            'schedule', at, v_schedule.name, max_wait => case when lock_timeouts >= 5 then '1ms' end
+        v_result := pgbaton._try_task(
+            'run_schedule', at, v_schedule.name, max_wait => case when lock_timeouts >= 5 then '1ms' end
         );
         if not v_result ? 'failed' then
             runs := runs + (v_result ->> 'scheduled')::bigint;
@@ -58,12 +58,11 @@ begin
             );
             continue;
         end if;
-        failed := failed || (v_result -> 'failed');
-        v_failure := jsonb_path_query_first(v_result, '$.failed.*');
+        v_failure := v_result #> '{failed, run_schedule}';
+        failed := failed || jsonb_build_object(format('schedule "%s"', v_schedule.name), v_failure);
         lock_timeouts := lock_timeouts + (v_failure ->> 'code' = '55P03')::integer;
-        perform pgbaton._try_step(
-            'error of a schedule', at,
-            jsonb_build_object('name', v_schedule.name, 'message', v_failure -> 'message')::text
+        perform pgbaton._try_task(
+            'record_schedule_error', at, v_failure || jsonb_build_object('name', v_schedule.name)
         );
     end loop;
 end;

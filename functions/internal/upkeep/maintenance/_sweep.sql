@@ -14,47 +14,43 @@ declare
     v_max_due constant integer := pgbaton._row_limit_in_time(10000);
     v_max_leases constant integer := pgbaton._row_limit_in_time(1000);
     v_proven xid8 := xid8 '0';
+    v_results jsonb[];
+    v_counts jsonb := jsonb '{}';
+    v_failed jsonb := jsonb '{}';
     v_result jsonb;
-    v_failed jsonb;
 begin
-    v_result := pgbaton._try_step('times ahead', v_now);
-    v_failed := coalesce(v_result -> 'failed', '{}');
-    v_result := v_result || pgbaton._try_step(case when is_full then 'all scan bounds' else 'scan bounds' end, v_now);
-    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
+    v_results := v_results || pgbaton._try_task('repair_future_times', v_now);
+    v_results := v_results || pgbaton._try_task('repair_scan_bounds', v_now, is_full);
     -- A full sweep trusts no watermark, so it also reads the dead rows that an old snapshot retains.
     if not is_full then
         v_proven := pgbaton._proven_xid();
     end if;
-
-    v_result := v_result || pgbaton._run_claim_task(
-        'due jobs', v_now, pgbaton._proven_time('due', v_proven), v_max_due
+    v_results := v_results || pgbaton._run_or_defer(
+        'make_jobs_due', v_now, pgbaton._proven_time('due', v_proven), v_max_due
     );
-    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
-    v_result := v_result || pgbaton._run_claim_task(
-        'released keys', v_now, first_event_id => pgbaton._event_watermark(v_proven), with_deferred => is_full
+    v_results := v_results || pgbaton._run_or_defer(
+        'process_events', v_now, first_event_id => pgbaton._event_watermark(v_proven), with_deferred => is_full
     );
-    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
-    v_result := v_result || pgbaton._try_step('late events', v_now, v_proven::text);
-    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
-    v_result := v_result || pgbaton._try_step('rewinds', v_now, v_proven::text);
-    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
-    v_result := v_result || pgbaton._run_claim_task(
-        'ended leases', v_now, pgbaton._proven_time('lease', v_proven), v_max_leases
+    v_results := v_results || pgbaton._try_task('renumber_events', v_now, v_proven);
+    v_results := v_results || pgbaton._try_task('renumber_rewinds', v_now, v_proven);
+    v_results := v_results || pgbaton._run_or_defer(
+        'recover_leases', v_now, pgbaton._proven_time('lease', v_proven), v_max_leases
     );
-    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
-    v_result := v_result || pgbaton._try_step('lanes', v_now, v_proven::text);
-    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
-    v_result := v_result || pgbaton._try_step('late turns', v_now, v_proven::text);
-    v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
+    v_results := v_results || pgbaton._try_task('rewind_lanes', v_now, v_proven);
+    v_results := v_results || pgbaton._try_task('recheck_turns', v_now, v_proven);
     if is_full then
-        v_result := v_result || pgbaton._try_step('watermarks', v_now);
-        v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
+        v_results := v_results || pgbaton._try_task('delete_old_watermarks', v_now);
     end if;
+
+    foreach v_result in array v_results loop
+        v_counts := v_counts || v_result;
+        v_failed := v_failed || coalesce(v_result -> 'failed', '{}');
+    end loop;
     if v_failed <> '{}' then
-        perform pgbaton._try_step('note of failures', v_now, v_failed::text);
+        perform pgbaton._try_task('record_failures', v_now, v_failed);
     end if;
     perform pgbaton._note_work_left(
-        (v_result ->> 'made_due')::bigint >= v_max_due or (v_result ->> 'recovered')::bigint >= v_max_leases
+        (v_counts ->> 'made_due')::bigint >= v_max_due or (v_counts ->> 'recovered')::bigint >= v_max_leases
     );
 
     insert into pgbaton.watermark (kind, lane_id, value, below_xid, recorded_at)
@@ -64,6 +60,6 @@ begin
         case when v_failed <> '{}' then xid8 '0' when pgbaton._has_hidden_work(v_proven) then v_proven else v_xmin end,
         v_now
     );
-    return v_result || jsonb_build_object('failed', v_failed);
+    return v_counts || jsonb_build_object('failed', v_failed);
 end;
 $$;

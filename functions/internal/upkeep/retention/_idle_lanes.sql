@@ -1,5 +1,5 @@
 -- The lanes of these queues (null: all) that no job, staged row or schedule uses. It reads in one snapshot, so it sees
--- a job that moves between tables. Of the lanes of tenants it checks the page that _queues_to_prune chose.
+-- a job that moves between tables. Of the lanes of tenants it checks the page that delete_idle_lanes chose.
 create or replace function pgbaton._idle_lanes(queue_ids integer[])
 returns setof pgbaton.lane
 language plpgsql stable

@@ -69,7 +69,7 @@ async def _run_due_schedules(context: Context) -> float:
     while True:
         done = await _run_maintenance(context.database.client, once_a_minute=False)
         is_over = context.lifecycle.stopping.is_set() or time.monotonic() > until
-        if is_over or "schedules" not in done.get("unfinished", ()):
+        if is_over or "run_schedules" not in done.get("unfinished", ()):
             return seconds_to_next_call(done, 0, seconds_to_maintenance(time.time()))
 
 

@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import json
 import random
-import re
 from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
+from internals import maintenance_tasks
 from sessions import Clock, Session
 
 pytestmark = pytest.mark.slow
@@ -212,40 +212,36 @@ def cells(before: Counter[Cell], *, all_of_them: bool) -> list[Cell]:
 
 HOW = ["P0001", "23514", "22003", "left out"]
 WITHOUT_ROWS = {
-    "sleepers": "moves numbers together; who is gone is a step of its own",
-    "lost events": "only adds events, which the sweep tries one by one",
+    "compact_sleepers": "moves numbers together; who is gone is a step of its own",
+    "restore_events": "only adds events, which the sweep tries one by one",
     "sweep": "tries its parts by themselves",
-    "clock": "only after the clock was set back: test_clock_set_back.py",
-    "schedules": "tries each by itself",
-    "suspect jobs": "only deletes, and skips locked rows",
-    "tenants": "only deletes, and skips locked rows",
-    "answers": "only deletes or clears, and skips locked rows",
-    "lost turns": "only adds and deletes turns, and skips locked rows",
-    "note of the time": "one row",
-    "roles": "rewrites the grants of renamed roles together, since names may be swapped",
-    "inbox": "empties a table as a whole",
-    "retention": "tries each batch by itself",
-    "orphans": "tries each page by itself",
+    "repair_clock": "only after the clock was set back: test_clock_set_back.py",
+    "run_schedules": "tries each by itself",
+    "delete_old_failure_records": "only deletes, and skips locked rows",
+    "delete_old_tenant_rows": "only deletes, and skips locked rows",
+    "forget_old_answers": "only deletes or clears, and skips locked rows",
+    "restore_turns": "only adds and deletes turns, and skips locked rows",
+    "record_run": "one row",
+    "follow_renamed_roles": "rewrites their grants together, since names may be swapped",
+    "empty_inbox": "empties a table as a whole",
+    "delete_finished_jobs": "tries each batch by itself",
+    "delete_orphan_jobs": "tries each page by itself",
 }
-NOT_NEGLECTED = {"idle lanes"}
+NOT_NEGLECTED = {"delete_idle_lanes"}
 """They have rows, but none in this database: see test_retention.py."""
 
 
 def test_every_step_isolates_failing_rows(neglected: Session) -> None:
     """Which steps there are, run_maintenance says; what rows they have, the neglected database."""
     db = neglected
-    source = db.one("select prosrc from pg_proc where proname = 'run_maintenance'")
-    listed = source.partition("foreach v_step in array array[")[2].partition("] loop")[0]
-    steps = re.findall(r"'([^']+)'", re.sub(r"--.*", "", listed))
-    assert len(steps) > 15
     db.begin()
-    for step in steps:
-        found = db.one("select pgbaton._try_step(%s, pgbaton._now())", step)
+    for step in maintenance_tasks(db.conn):
+        found = db.one("select pgbaton._try_task(%s, pgbaton._now())", step)
         assert not found.get("failed"), (step, found)
         if step in NOT_NEGLECTED:
             assert found == {"rows": []}
             continue
-        assert len(found.get("rows", [])) >= (1 if step == "rates of keys" else 3) or (
+        assert len(found.get("rows", [])) >= (1 if step == "repair_key_rates" else 3) or (
             step in WITHOUT_ROWS and "rows" not in found
         ), (step, found)
     db.rollback()

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
+from internals import maintenance_tasks
 from sessions import Clock, Session
 
 pytestmark = pytest.mark.slow
@@ -26,7 +27,11 @@ TABLES = """
     select c.relname::text from pg_class as c
     where c.relnamespace = 'pgbaton'::regnamespace and c.relkind = 'r' order by 1
 """
-DONE_OF = {"sweep": "recovered", "schedules": "scheduled", "dead letters": "dead_letters_expired"}
+DONE_OF = {
+    "sweep": "recovered",
+    "run_schedules": "scheduled",
+    "expire_dead_letters": "dead_letters_expired",
+}
 """What the prepared database gives each of these to do: one."""
 
 
@@ -48,18 +53,10 @@ def poison(db: Session) -> Iterator[Poison]:
     db.rows("rollback; drop function public.refuse() cascade")
 
 
-def steps(db: Session) -> list[str]:
-    """The steps as run_maintenance lists them."""
-    source = db.one("select prosrc from pg_proc where proname = 'run_maintenance'")
-    listed = re.search(r"foreach v_step in array array\[(.*?)\] loop", source, re.DOTALL)
-    assert listed
-    return re.findall(r"'([^']+)'", re.sub(r"--.*", "", listed[1]))
-
-
 def tables_of(db: Session, step: str) -> set[str]:
     """The tables that the step opens, written to or not."""
     db.begin()
-    done = db.one("select pgbaton._run_task(%s, pgbaton._now(), '{}')", step)
+    done = db.one("select pgbaton._run_periodic_task(%s, pgbaton._now(), '{}', null)", step)
     assert done.get("failed", {}) == {}, done
     opened = db.rows("""
         select distinct l.relation::regclass::text from pg_locks as l
@@ -95,8 +92,8 @@ def neglected(db: Session, clock: Clock) -> Session:
 
 @pytest.fixture
 def needs(neglected: Session) -> dict[str, set[str]]:
-    found = {step: tables_of(neglected, step) for step in steps(neglected)}
-    found["inbox"].add("inbox_row")  # its size is looked at under a lock that is let go
+    found = {step: tables_of(neglected, step) for step in maintenance_tasks(neglected.conn)}
+    found["empty_inbox"].add("inbox_row")  # its size is looked at under a lock that is let go
     return found
 
 
@@ -160,7 +157,7 @@ def test_maintenance_runs_while_its_bookkeeping_is_locked(
     done = db.one("select pgbaton.run_maintenance(once_a_minute => true)")
     assert "skipped" not in done
     assert {error[:5] for error in done.get("failed", {}).values()} <= {"55P03"}
-    assert ("released keys" in done.get("failed", {})) == (table == "baton_release")
+    assert ("process_events" in done.get("failed", {})) == (table == "baton_release")
     other.rollback()
     again = db.one("select pgbaton.run_maintenance()")
     assert "failed" not in again
@@ -221,10 +218,10 @@ def test_one_job_that_cannot_be_recovered(
     db.rows(f"select pgbaton.{by}")  # type: ignore[arg-type]
     if by.startswith("run"):
         assert sorted(db.claim("q")) == [jobs[0], jobs[2]]
-    assert f'ended leases "{jobs[1]}"' in db.rows(STATUS)[0][1]
+    assert f'recover_leases "{jobs[1]}"' in db.rows(STATUS)[0][1]
     clock.advance("50 seconds")
     assert db.one("select pgbaton.run_maintenance()")["recovered"] == 0
-    assert f'ended leases "{jobs[1]}"' in db.rows(STATUS)[0][1]
+    assert f'recover_leases "{jobs[1]}"' in db.rows(STATUS)[0][1]
     db.rows("drop trigger poisoned on pgbaton.span")
     clock.advance("9 minutes 11 seconds")
     assert db.one("select pgbaton.run_maintenance()")["recovered"] == 3
@@ -242,7 +239,7 @@ def test_one_job_that_cannot_be_made_due(db: Session, clock: Clock, poison: Pois
     clock.advance("2 minutes")
     poison("22003", "insert on pgbaton.ready_span", f"new.lo = {jobs[1]}")
     assert sorted(db.claim("q", lease="1 hour")) == [jobs[0], jobs[2]]
-    assert f'due jobs "{jobs[1]}"' in db.one(
+    assert f'make_jobs_due "{jobs[1]}"' in db.one(
         "select detail from pgbaton.health() where check_name = 'maintenance' and status = 'warn'"
     )
     db.rows("drop trigger poisoned on pgbaton.ready_span")
@@ -368,20 +365,20 @@ def aged(db: Session, clock: Clock) -> Session:
 
 
 BAD_ROWS = {
-    "dead letters": (
+    "expire_dead_letters": (
         "delete on pgbaton.span",
         "old.lo = (select the bad dead letter)",
     ),
-    "dedup ids": ("delete on pgbaton.dedup", "old.dedup_id = 'bad'"),
-    "runs of Spark": ("delete on pgbaton.enqueue_run", "old.run_id = 'bad'"),
-    "finished jobs": ("delete on pgbaton.job", "old.payload = '\"bad\"'"),
+    "delete_old_dedup_ids": ("delete on pgbaton.dedup", "old.dedup_id = 'bad'"),
+    "delete_old_spark_runs": ("delete on pgbaton.enqueue_run", "old.run_id = 'bad'"),
+    "delete_history_rows": ("delete on pgbaton.job", "old.payload = '\"bad\"'"),
 }
 """One row of what each of these steps has to do, and what it does with it."""
 LEFT = {
-    "dead letters": "select count(*) from pgbaton.list_dead_jobs('mail')",
-    "dedup ids": "select count(*) from pgbaton.dedup",
-    "runs of Spark": "select count(*) from pgbaton.enqueue_run",
-    "finished jobs": "select count(*) from pgbaton.job_history as h where h.state = 'completed'",
+    "expire_dead_letters": "select count(*) from pgbaton.list_dead_jobs('mail')",
+    "delete_old_dedup_ids": "select count(*) from pgbaton.dedup",
+    "delete_old_spark_runs": "select count(*) from pgbaton.enqueue_run",
+    "delete_history_rows": "select count(*) from pgbaton.job_history where state = 'completed'",
 }
 
 

@@ -33,7 +33,8 @@ def test_retention_blocks_no_producer_or_worker(open_session, db, clock, sound):
     clock.advance("2 days")
     keeper = open_session()
     keeper.begin()
-    assert keeper.one("select pgbaton._expire_jobs(pgbaton._now())")["jobs_expired"] == 1
+    done = keeper.one("select pgbaton._maintain_delete_finished_jobs(pgbaton._now())")
+    assert done["jobs_expired"] == 1
     db.never_waits()
     job = db.enqueue("q", "k")
     assert run_all(db) == [job]
@@ -113,7 +114,7 @@ def test_a_step_that_reaches_the_timeout_stops_no_schedule(db, clock):
     """)
     done = maintain(db)
     db.rollback()
-    assert (done["scheduled"], list(done["failed"])) == (1, ["retention"])
+    assert (done["scheduled"], list(done["failed"])) == (1, ["delete_finished_jobs"])
 
 
 def test_retention_stops_at_its_deadline_and_continues_in_the_next_call(db, clock):
@@ -203,8 +204,10 @@ def test_the_inbox_is_left_alone_while_somebody_writes(
     writer.begin()
     writer.rows("insert into pgbaton.enqueue_inbox (queue) values ('q')")
     db.never_waits()
-    assert db.one("select pgbaton._empty_inbox()") is False
+    db.rows("select pgbaton._maintain_empty_inbox(now())")
+    assert db.one("select pg_relation_size('pgbaton.inbox_row')") > 0
     writer.commit()
-    assert db.one("select pgbaton._empty_inbox()") is True
+    db.rows("select pgbaton._maintain_empty_inbox(now())")
+    assert db.one("select pg_relation_size('pgbaton.inbox_row')") == 0
     assert len(db.claim("q")) == 1
     sound()

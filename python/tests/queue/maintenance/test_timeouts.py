@@ -6,9 +6,8 @@ row that exceeds it raises what the timeout raises.
 
 # ruff: noqa: S608
 
-import re
-
 import pytest
+from internals import maintenance_tasks
 
 pytestmark = pytest.mark.slow
 
@@ -76,101 +75,107 @@ TENANTS = f"""
 
 # For each step: what makes a backlog, and the rows that remain of it.
 BACKLOGS = {
-    "retention": (JOBS + COMPLETE + LATER, "pgbaton.job_history"),
-    "retention: behind parents of live jobs": (
+    "delete_finished_jobs": (JOBS + COMPLETE + LATER, "pgbaton.job_history"),
+    "delete_finished_jobs: behind parents of live jobs": (
         f"""{JOBS} {COMPLETE}
         select pgbaton.enqueue_job('q', after => array[lo], delay => '1 year')
         from pgbaton.job_history;
         {JOBS} {COMPLETE} {LATER}""",
         "pgbaton.job_history where lo not in (select parent_id from pgbaton.job_edge)",
     ),
-    "orphans": (
+    "delete_orphan_jobs": (
         f"{JOBS} delete from pgbaton.span; {LATER}",
         "pgbaton.job where day < pgbaton._day(pgbaton._now())",
     ),
-    "samples": (
+    "sample_queues": (
         f"select pgbaton.create_queue('q' || n) {EACH}",
         "pgbaton.queue where id not in (select queue_id from pgbaton.queue_sample)",
     ),
-    "log of blocked keys": (
+    "log_key_blocks": (
         KEYED + FAIL + LATER,
         "pgbaton.span where state = 'failed' and lo not in (select job_id from pgbaton.key_block)",
     ),
-    "ends of blocks": (BLOCKS % "null", "pgbaton.key_block where ended_at is null"),
-    "blocks of long ago": (BLOCKS % OLD, "pgbaton.key_block"),
-    "dedup ids": (f"insert into pgbaton.dedup select {Q}, n, n, {OLD} {EACH}", "pgbaton.dedup"),
-    "answers": (
+    "end_key_blocks": (BLOCKS % "null", "pgbaton.key_block where ended_at is null"),
+    "delete_old_key_blocks": (BLOCKS % OLD, "pgbaton.key_block"),
+    "delete_old_dedup_ids": (
+        f"insert into pgbaton.dedup select {Q}, n, n, {OLD} {EACH}",
+        "pgbaton.dedup",
+    ),
+    "forget_old_answers": (
         f"""select pgbaton.spark_begin_map('q', '1', 't', 'h', 'd', '{{}}', true, '1 day');
         insert into pgbaton.answer
         (queue_id, row_hash, ordinal, values_hash, version_tag, finished_at)
         select {Q}, '', n, '', '', {OLD} {EACH}""",
         "pgbaton.answer",
     ),
-    "rows staged by Spark": (
+    "delete_old_spark_chunks": (
         f"""select pgbaton.spark_begin('run', {N});
         select pgbaton.spark_stage('run', gen_random_uuid(), n - 1, 0, 'q', array[to_jsonb(n)])
         {EACH}; {LATER}""",
         "pgbaton.spark_chunk",
     ),
-    "runs of Spark": (
+    "delete_old_spark_runs": (
         f"insert into pgbaton.enqueue_run select n, array[{Q}], {OLD}, 1 {EACH}",
         "pgbaton.enqueue_run",
     ),
-    "sleepers": (
+    "compact_sleepers": (
         f"""select pgbaton.wait_for_jobs('w' || n, '{{q}}') {EACH};
         select setval('pgbaton.sleeper_id_seq', nextval('pgbaton.sleeper_id_seq') + 10000)""",
         "pgbaton.sleeper where id < pg_sequence_last_value('pgbaton.sleeper_id_seq') - 10000",
     ),
-    "sleepers that are gone": (
+    "delete_dead_sleepers": (
         f"select pgbaton.wait_for_jobs('w' || n, '{{q}}') {EACH}; {LATER}",
         "pgbaton.sleeper",
     ),
-    "workers": (f"select pgbaton.worker_heartbeat('w' || n) {EACH}; {LATER}", "pgbaton.worker"),
-    "deadlines": (
+    "delete_silent_workers": (
+        f"select pgbaton.worker_heartbeat('w' || n) {EACH}; {LATER}",
+        "pgbaton.worker",
+    ),
+    "expire_late_jobs": (
         f"select pgbaton.enqueue_job('q', expires_in => '1 hour') {EACH}; {LATER}",
         "pgbaton.job_deadline",
     ),
-    "lease losses": (
+    "merge_lease_losses": (
         f"insert into pgbaton.lease_loss select -1, 1 {EACH}",
         "pgbaton.lease_loss",
     ),
-    "lost events": (
+    "restore_events": (
         f"""select pgbaton.pause_key('fifo', 'k' || n) {EACH}; {KEYED} select {CLAIMED};
         delete from pgbaton.paused_key; delete from pgbaton.baton_release""",
         f"pgbaton.span where queue_id = {FIFO} and not ready",
     ),
-    "keys": (
+    "repair_keys": (
         f"{KEYED} {KEYED} delete from pgbaton.span where held_key is not null",
         "pgbaton.span where state = 'waiting'",
     ),
-    "rates of keys": (
+    "repair_key_rates": (
         f"""select pgbaton.set_queue_limits(
             'fifo', key_rate_count => 1, key_rate_interval => '1 minute');
         {KEYED} {KEYED} {COMPLETE} select {ONE_BY_ONE};
         update public.clock set instant = instant - interval '3 days'""",
         f"pgbaton.span where queue_id = {FIFO} and not ready",
     ),
-    "starts of keys": (
+    "delete_old_key_starts": (
         f"""select pgbaton.set_queue_limits(
             'fifo', key_rate_count => 1, key_rate_interval => '1 minute');
         insert into pgbaton.key_start select {FIFO}, n, 1, {OLD}, null, array[{OLD}] {EACH}""",
         "pgbaton.key_start",
     ),
-    "tenants": (
+    "delete_old_tenant_rows": (
         f"insert into pgbaton.tenant_start select {OLD}, {OLD}, 1, n, 1, 0, {Q}, n {EACH}",
         "pgbaton.tenant_start",
     ),
-    "tenants: audit log": (
+    "delete_old_tenant_rows: audit log": (
         f"""select nextval('pgbaton.hold_seq');
         insert into pgbaton.audit (at, actor, action, queue, job_id)
         select {OLD}, 'w', 'pause_tenant', 'q', n {EACH}""",
         "pgbaton.audit where job_id is not null",
     ),
-    "lost turns": (
+    "restore_turns": (
         TENANTS + "delete from pgbaton.turn",
         "pgbaton.lane where tenant ~ '^[0-9]' and id not in (select lane_id from pgbaton.turn)",
     ),
-    "suspect jobs": (
+    "delete_old_failure_records": (
         f"insert into pgbaton.suspect_job select n + 1000000 {EACH}",
         "pgbaton.suspect_job",
     ),
@@ -193,41 +198,41 @@ BACKLOGS = {
         select pgbaton.complete_job(id, null, lease_token) {CLAIMED}""",
         "pgbaton.span where not ready",
     ),
-    "clock: leases": (
+    "repair_clock: leases": (
         f"{JOBS} select {ONE_BY_ONE}; {EARLIER}",
         "pgbaton.span where state = 'active'",
     ),
-    "clock: retries": (
+    "repair_clock: retries": (
         f"{JOBS} select pgbaton.fail_job(id, 'no', lease_token) {CLAIMED}; {EARLIER}",
         "pgbaton.span where run_at > pgbaton._now() + interval '1 day'",
     ),
-    "clock: starts of tenants": (
+    "repair_clock: starts of tenants": (
         f"""insert into pgbaton.tenant_start
         select pgbaton._now(), pgbaton._now() + interval '1 hour', n, n, 1, 0, {Q}, 'acme' {EACH};
         {EARLIER}""",
         "pgbaton.tenant_start where started_at > pgbaton._now()",
     ),
-    "clock: schedules": (
+    "repair_clock: schedules": (
         f"select pgbaton.create_schedule('s' || n, 'q', '@daily') {EACH}; {EARLIER}",
         "pgbaton.schedule where next_run_at > pgbaton._now() + interval '1 day'",
     ),
-    "dead letters": (JOBS + FAIL + LATER, "pgbaton.span where state = 'failed'"),
-    "schedules": (
+    "expire_dead_letters": (JOBS + FAIL + LATER, "pgbaton.span where state = 'failed'"),
+    "run_schedules": (
         f"select pgbaton.create_schedule('s' || n, 'q', '@daily') {EACH}; {LATER}",
         "pgbaton.schedule where next_run_at <= pgbaton._now()",
     ),
-    "key locks": (KEYED + COMPLETE + LATER, "pgbaton.baton_lock"),
-    "idle lanes": (
+    "delete_idle_key_locks": (KEYED + COMPLETE + LATER, "pgbaton.baton_lock"),
+    "delete_idle_lanes": (
         f"select pgbaton.enqueue_job('q', job_type => 't' || n) {EACH}; delete from pgbaton.span",
         f"pgbaton.lane where queue_id = {Q} offset 1",
     ),
 }
 WITHOUT_BACKLOG = {
-    "note of the time": "writes one row",
-    "roles": "reads the grants, which an operator makes one by one",
-    "inbox": "truncates one table",
+    "record_run": "writes one row",
+    "follow_renamed_roles": "reads the grants, which an operator makes one by one",
+    "empty_inbox": "truncates one table",
 }
-AT_THEIR_OWN_PACE = {"lost events", "keys", "lost turns", "sleepers"}
+AT_THEIR_OWN_PACE = {"restore_events", "repair_keys", "restore_turns", "compact_sleepers"}
 """They check a page in every call, healthy or not, so they do not ask for an early one."""
 
 
@@ -271,10 +276,8 @@ def count(db, rows):
 
 
 def test_every_step_has_a_case(db):
-    source = db.one("select prosrc from pg_proc where proname = 'run_maintenance'")
-    listed = source.partition("foreach v_step in array array[")[2].partition("] loop")[0]
-    steps = set(re.findall(r"'([^']+)'", re.sub(r"--.*", "", listed)))
-    assert steps == {case.partition(":")[0] for case in BACKLOGS} | set(WITHOUT_BACKLOG)
+    cases = {case.partition(":")[0] for case in BACKLOGS} | set(WITHOUT_BACKLOG)
+    assert set(maintenance_tasks(db.conn)) == cases
 
 
 @pytest.mark.sample(8)
@@ -300,7 +303,9 @@ def test_repeated_calls_finish_a_backlog_and_reach_the_other_steps(db, clock, ca
 
 def test_a_backlog_of_dedup_ids_is_finished_whichever_index_finds_them(db, clock):
     db.conn.execute("truncate pgbaton.dedup; analyze pgbaton.dedup")  # so that both cost the same
-    test_repeated_calls_finish_a_backlog_and_reach_the_other_steps(db, clock, "dedup ids")
+    test_repeated_calls_finish_a_backlog_and_reach_the_other_steps(
+        db, clock, "delete_old_dedup_ids"
+    )
 
 
 @pytest.mark.parametrize("case", ["sweep: due jobs", "sweep: expired leases", "sweep: events"])
@@ -367,7 +372,7 @@ def test_runs_that_maintenance_left_are_not_missed_and_hold_up_no_other_queue(
     db.conn.execute(TIMEOUT)
     for minute in range(1, 5):  # more fall due in a minute than one call can run
         clock.advance("1 minute")
-        assert "schedules" in maintain(db)["unfinished"]
+        assert "run_schedules" in maintain(db)["unfinished"]
         assert len(runs(db, "other")) == minute
     catch_up(db, clock)
     assert runs(db, "q") == [(f"00:0{minute}", 120, 120) for minute in range(1, 5)]
@@ -380,7 +385,7 @@ def test_an_outage_during_a_backlog_misses_only_its_own_runs(db, clock, missed_r
     create_schedules(db, "q", 120, missed_runs, "*/10 * * * *")
     db.conn.execute(TIMEOUT)
     clock.advance("10 minutes")
-    assert "schedules" in maintain(db)["unfinished"]
+    assert "run_schedules" in maintain(db)["unfinished"]
     clock.advance("25 minutes")
     catch_up(db, clock)
     assert runs(db, "q") == [(f"00:{minute}", 120, 120) for minute in minutes]

@@ -153,7 +153,10 @@ def test_a_producer_whose_rows_are_being_deleted(db, open_session, sound, level,
     drain(db)
     producer = open_session()
     db.begin()
-    db.rows("select pgbaton._expire_key_locks(now(), array[id || ' k']) from pgbaton.queue")
+    db.rows(
+        "select pgbaton._maintain_delete_idle_key_locks(now(), array[id || ' k'])"
+        " from pgbaton.queue"
+    )
     producer.begin(level)
     waiting = producer.start(ENQUEUE, "k").until_blocked(db)
     db.end(end)

@@ -273,9 +273,9 @@ def schedule(db: Session, name: str, key: str) -> None:
 @pytest.fixture
 def long_lock_timeout(db: Session) -> Iterator[None]:
     """Maintenance waits 200 ms for a lock, which can pass before the test has opened the gate."""
-    db.rows("alter function pgbaton._try_step set lock_timeout = '1min'")
+    db.rows("alter function pgbaton._try_task set lock_timeout = '1min'")
     yield
-    db.rows("alter function pgbaton._try_step set lock_timeout = '200ms'")
+    db.rows("alter function pgbaton._try_task set lock_timeout = '200ms'")
 
 
 @pytest.mark.usefixtures("long_lock_timeout")
