@@ -46,7 +46,7 @@ def measure(client: Client, other: Client, jobs: int, keys: int) -> str:
         while not clearing.done():
             waits.append(live_job(other))
             time.sleep(0.02)
-    seconds, [stats] = clearing.result(), client.expiry_stats(queue)
+    seconds, [stats] = clearing.result(), client.job_totals(queue)
     return (
         f"| {stats.expired:,} | {keys:,} | {seconds:.1f} | {seconds / jobs * 1e6:.0f} |"
         f" {median(waits) * 1000:.0f} | {max(waits) * 1000:.0f} |"

@@ -11,6 +11,8 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-    return query select * from pgbaton._estimate_live_stats(pgbaton._queue_filter(queue, 'monitor'), 10000);
+    return query
+    select w.* from pgbaton._estimate_live_stats(pgbaton._queue_filter(queue, 'monitor'), 10000) as l
+    cross join lateral pgbaton._with_ready_wait(l) as w;
 end;
 $$;

@@ -2,8 +2,8 @@
 -- attempts, lost leases, and histograms of run time, time until claimed, and how long failing jobs blocked their keys.
 --
 -- The totals never decrease, so they suit monitoring counters. They are computed from the retained history, and miss
--- jobs that retention or delete_jobs removed before they were counted. Only lease_losses is counted immediately and is
--- always current.
+-- jobs that retention or delete_jobs removed before they were counted. Lost leases and expired jobs are counted
+-- immediately, and are always current.
 -- max_age: how stale the result may be. A recount reads the live jobs and those that finished since half an hour before
 -- the previous count. Recounting takes at most 5% of the time, so with a large history the result may be older.
 -- Raises PB001, 22004 or 22023.
@@ -14,6 +14,7 @@ set search_path = pg_catalog, pg_temp
 set jit = off
 as $$
 declare
+    v_now constant timestamptz := pgbaton._now();
     v_queue_ids constant integer[] := pgbaton._queue_filter(queue, 'monitor');
     v_classes constant integer := cardinality(pgbaton._histogram_bounds());
     v_counted_at timestamptz;
@@ -59,12 +60,14 @@ begin
         h.run, coalesce(sum(c.seconds) filter (where c.has_run), 0),
         h.blocked, coalesce(sum(c.seconds) filter (where c.name = 'blocked'), 0),
         coalesce((select sum(l.jobs) from pgbaton.lease_loss as l where l.queue_id = q.id), 0)::bigint,
-        h.waited, coalesce(sum(c.seconds) filter (where c.name = 'waited'), 0)
+        h.waited, coalesce(sum(c.seconds) filter (where c.name = 'waited'), 0),
+        e.jobs, e.last_day, e.last_expired_at
     from pgbaton.queue as q
     inner join histogram as h on h.id = q.id
+    cross join lateral pgbaton._expiry_counts(q.id, v_now) as e
     left join counted as c on c.queue_id = q.id
     where v_queue_ids is null or q.id = any (v_queue_ids)
-    group by q.id, h.run, h.blocked, h.waited
+    group by q.id, h.run, h.blocked, h.waited, e.jobs, e.last_day, e.last_expired_at
     order by q.name;
 end;
 $$;

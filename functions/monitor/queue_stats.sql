@@ -15,7 +15,7 @@ begin
         l.queue, l.pending, l.scheduled, l.waiting, l.processing, l.retrying + l.recovered, l.dlq,
         coalesce(h.completed, 0),
         l.pending + l.scheduled + l.waiting + l.processing + l.retrying + l.recovered + l.dlq,
-        l.oldest_ready_age
+        l.oldest_ready_age, l.ready_wait
     from pgbaton.live_stats(queue) as l
     inner join pgbaton.queue as q on q.name = l.queue
     left join (

@@ -18,34 +18,40 @@ as $$
 declare
     v_queue_ids constant integer[] := pgbaton._queue_filter(queue, 'operate');
     v_before constant bigint := coalesce(before_id, 9223372036854775807);
+    v_entries pgbaton.audit[];
 begin
     perform pgbaton._check_max_rows('max_rows', max_rows, 1000);
     if job_id is not null then
-        return query
-        select a.* from pgbaton.audit as a
-        where a.job_id = list_audit.job_id and a.id < v_before
-            and (v_queue_ids is null or exists (
-                select from pgbaton.queue as q where q.name = a.queue and q.id = any (v_queue_ids) offset 0
-            ))
-        order by a.job_id desc, a.id desc
-        limit max_rows;
+        v_entries := array(
+            select a from pgbaton.audit as a
+            where a.job_id = list_audit.job_id and a.id < v_before
+                and (v_queue_ids is null or exists (
+                    select from pgbaton.queue as q where q.name = a.queue and q.id = any (v_queue_ids) offset 0
+                ))
+            order by a.job_id desc, a.id desc
+            limit max_rows
+        );
     elsif v_queue_ids is null then
-        return query
-        select a.* from pgbaton.audit as a where a.id < v_before order by a.id desc limit max_rows;
+        v_entries := array(select a from pgbaton.audit as a where a.id < v_before order by a.id desc limit max_rows);
     else
         -- Reads the latest entries of each queue from audit_queue_idx, then merges them.
-        return query
-        select f.*
-        from pgbaton.queue as q
-        cross join lateral (
-            select a.* from pgbaton.audit as a
-            where a.queue = q.name and a.id < v_before
-            order by a.queue desc, a.id desc
+        v_entries := array(
+            select f.entry
+            from pgbaton.queue as q
+            cross join lateral (
+                select a as entry, a.id from pgbaton.audit as a
+                where a.queue = q.name and a.id < v_before
+                order by a.queue desc, a.id desc
+                limit max_rows
+            ) as f
+            where q.id = any (v_queue_ids)
+            order by f.id desc
             limit max_rows
-        ) as f
-        where q.id = any (v_queue_ids)
-        order by f.id desc
-        limit max_rows;
+        );
     end if;
+    return query
+    select a.*, (select c.change from pgbaton.setting_change as c where c.at = a.at and c.audit_id = a.id)
+    from unnest(v_entries) as a
+    order by a.id desc;
 end;
 $$;

@@ -28,7 +28,7 @@ begin
     end if;
     v_since := pgbaton._add_interval(pgbaton._now(), -period);
     return query
-    select a.id, a.at, a.actor, a.action, c.queue, a.job_id, a.singleton_key, c.change
+    select a.id, a.at, a.actor, a.action, c.queue, a.job_id, a.singleton_key, c.change, c.change
     from (
         (
             select n.* from pgbaton.setting_change as n

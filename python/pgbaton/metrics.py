@@ -23,14 +23,12 @@ from pgbaton._util.extras import extra
 from pgbaton.client import Client
 from pgbaton.models import (
     Alarm,
-    ExpiryStat,
     FifoStat,
     HealthCheck,
     JobTotal,
     JobTypeStats,
     LiveStat,
     QueuePolicy,
-    ReadyWait,
     RunnableCount,
     WorkerInfo,
 )
@@ -74,8 +72,6 @@ class Reading:
     keys: list[FifoStat]
     is_read_only: bool = False
     runnable: list[RunnableCount] = field(default_factory=list)
-    expiry: list[ExpiryStat] = field(default_factory=list)
-    waits: list[ReadyWait] = field(default_factory=list)
     job_types: TypeGroups = field(default_factory=dict)
     alarms: list[Alarm] | None = None
     """None if they could not be read."""
@@ -213,8 +209,6 @@ class Collector(BaseCollector):
         keys = client.fifo_stats() if self._keys else []
         keys.sort(key=lambda key: key.queue_depth, reverse=True)
         runnable = client.runnable_jobs(most=MOST_RUNNABLE)
-        expiry = client.expiry_stats()
-        waits = client.ready_waits()
         live = client.live_stats()
         queues = {row.queue for row in live}
         job_types = self._job_types.read(client, queues)
@@ -228,8 +222,6 @@ class Collector(BaseCollector):
             keys[: self._keys],
             client._leave_if_read_only(),
             runnable,
-            expiry,
-            waits,
             job_types,
             self._alarms.read(client, queues),
         )
@@ -248,14 +240,6 @@ def families(reading: Reading) -> Iterator[Metric]:
         "pgbaton_read_only", "Whether the database refuses writes.", reading.is_read_only
     )
     yield from queue_gauges(reading.live)
-    waits = GaugeMetricFamily(
-        "pgbaton_ready_wait_seconds",
-        "How long the next claimable job has been ready; 0 when none is claimable.",
-        labels=["queue"],
-    )
-    for ready in reading.waits:
-        waits.add_metric([ready.queue], seconds(ready.wait))
-    yield waits
     yield from job_type_gauges(reading.job_types)
     runnable = GaugeMetricFamily(
         "pgbaton_runnable_jobs",
@@ -270,7 +254,7 @@ def families(reading: Reading) -> Iterator[Metric]:
     expired = CounterMetricFamily(
         "pgbaton_jobs_expired", "Jobs that missed their deadline.", labels=["queue"]
     )
-    for stat in reading.expiry:
+    for stat in reading.totals:
         expired.add_metric([stat.queue], stat.expired)
     yield expired
     yield from fifo(reading.live, reading.totals)
@@ -310,13 +294,19 @@ def queue_gauges(live: list[LiveStat]) -> Iterator[Metric]:
         "Age of the next claimable job; 0 when none is claimable.",
         labels=["queue"],
     )
+    wait = GaugeMetricFamily(
+        "pgbaton_ready_wait_seconds",
+        "How long the next claimable job has been ready; 0 when none is claimable.",
+        labels=["queue"],
+    )
     for row in live:
         for state in LIVE_STATES:
             jobs.add_metric([row.queue, state], getattr(row, state))
         jobs.add_metric([row.queue, "failed"], row.dlq)
         paused.add_metric([row.queue], row.is_paused)
         age.add_metric([row.queue], seconds(row.oldest_ready_age))
-    yield from (jobs, paused, age)
+        wait.add_metric([row.queue], seconds(row.ready_wait))
+    yield from (jobs, paused, age, wait)
 
 
 def job_type_gauges(groups: TypeGroups) -> Iterator[Metric]:

@@ -70,13 +70,22 @@ create type pgbaton.schedule_info as (
     next_run_at timestamptz,
     last_run_at timestamptz,
     last_job_id bigint,
-    last_error text
+    last_error text,
+    ended_job_id bigint,
+    ended_state pgbaton.job_state,
+    ended_resolution text,
+    ended_error text,
+    expired_runs integer
 );
 comment on type pgbaton.schedule_info is
 'A schedule: what it enqueues, its next run and the result of its last run.
 missed_runs: coalesce, skip or all.
 last_error: why the last run enqueued nothing; null if it enqueued a job.
-May be null: singleton_key, next_run_at, last_run_at, last_job_id, last_error.';
+ended_job_id: the last run that has finished or become a dead letter; null if none is found.
+ended_state, ended_resolution, ended_error: the state, resolution and last error of that job.
+expired_runs: how many runs in a row have expired, up to that one.
+May be null: singleton_key, next_run_at, last_run_at, last_job_id, last_error, ended_job_id, ended_state,
+ended_resolution, ended_error.';
 
 create table pgbaton.leftover_report (
     queue_id integer not null,

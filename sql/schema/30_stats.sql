@@ -126,7 +126,8 @@ create type pgbaton.queue_stat as (
     dlq bigint,
     completed bigint,
     total bigint,
-    oldest_ready_age interval
+    oldest_ready_age interval,
+    ready_wait interval
 );
 comment on type pgbaton.queue_stat is
 'The jobs of a queue, counted by state.
@@ -137,7 +138,8 @@ retrying: between two attempts.
 dlq: failed.
 total: all live jobs.
 oldest_ready_age: the age of the next claimable job; null if there is none.
-May be null: oldest_ready_age.';
+ready_wait: as in live_stats.
+May be null: oldest_ready_age, ready_wait.';
 
 create type pgbaton.job_stats as (
     tags text[],
@@ -160,15 +162,6 @@ create type pgbaton.runnable_count as (
 );
 comment on type pgbaton.runnable_count is 'How many jobs of a queue are running or could start now.';
 
-create type pgbaton.ready_wait as (
-    queue text,
-    wait interval
-);
-comment on type pgbaton.ready_wait is
-'How long the next job of a queue has been claimable.
-wait: null if no job is.
-May be null: wait.';
-
 create type pgbaton.live_stat as (
     queue text,
     policy pgbaton.queue_policy,
@@ -183,7 +176,8 @@ create type pgbaton.live_stat as (
     oldest_ready_age interval,
     blocked_keys bigint,
     longest_block interval,
-    max_retry_count integer
+    max_retry_count integer,
+    ready_wait interval
 );
 comment on type pgbaton.live_stat is
 'The live jobs of a queue, counted by state.
@@ -198,7 +192,10 @@ oldest_ready_age: the age of the next claimable job; null if there is none.
 blocked_keys: keys of a FIFO queue that are held by a job that has failed or awaits a retry.
 longest_block: the time since the last attempt of such a job; null if there is none.
 max_retry_count: the most retries of such a job.
-May be null: oldest_ready_age, longest_block.';
+ready_wait: how long the next job has been claimable, in the lane where that is longest; null if none is. Delays,
+earlier attempts, snoozes, and waits for a key or a parent do not count, but time under a limit or in a paused queue
+does. A wait for a key counts once retention has removed the job before it.
+May be null: oldest_ready_age, longest_block, ready_wait.';
 
 create type pgbaton.job_total as (
     queue text,
@@ -217,7 +214,10 @@ create type pgbaton.job_total as (
     blocked_seconds double precision,
     lease_losses bigint,
     wait_jobs bigint[],
-    wait_seconds double precision
+    wait_seconds double precision,
+    expired bigint,
+    expired_last_day bigint,
+    last_expired_at timestamptz
 );
 comment on type pgbaton.job_total is
 'The cumulative totals of a queue, which never decrease. completed to unknown_stopped count jobs by final state.
@@ -231,7 +231,9 @@ wait_jobs: finished jobs in each bucket, by the time from their enqueue, or due 
 Jobs that were enqueued and finished together use the time of the first of them.
 run_seconds, blocked_seconds, wait_seconds: the sum of the times in that histogram.
 lease_losses: jobs that were recovered because their lease expired; current, regardless of counted_at.
-May be null: counted_at.';
+expired: jobs that missed their deadline; also current. They count as unscheduled or stopped too.
+expired_last_day: those of the last 24 to 25 hours, so it may decrease.
+May be null: counted_at, last_expired_at.';
 
 create type pgbaton.queue_history_point as (
     at timestamptz,

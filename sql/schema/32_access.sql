@@ -62,13 +62,15 @@ create type pgbaton.audit_entry as (
     queue text,
     job_id bigint,
     singleton_key text,
-    reason text
+    reason text,
+    change text
 );
 comment on type pgbaton.audit_entry is
 'An entry of the audit log.
 actor: the role that called.
 action: the function that was called.
-May be null: queue, job_id, singleton_key, reason.';
+change: what it changed in a setting, limit, pause or schedule, from what to what; null if nothing.
+May be null: queue, job_id, singleton_key, reason, change.';
 
 create table pgbaton.setting_change (
     at timestamptz not null,

@@ -50,16 +50,6 @@ comment on column pgbaton.expired_retry.announced_attempt is
 comment on column pgbaton.expired_retry.has_expired is 'False while it is only announced.';
 comment on column pgbaton.expired_retry.is_taken is 'Whether take_expired_retries has returned it.';
 
-create type pgbaton.expiry_stat as (
-    queue text,
-    expired bigint,
-    last_day bigint,
-    last_expired_at timestamptz
-);
-comment on type pgbaton.expiry_stat is
-'How many jobs of a queue missed their deadline: in all, and in the last day.
-May be null: last_expired_at.';
-
 create type pgbaton.expired_job as (
     id bigint,
     queue text,
@@ -99,15 +89,3 @@ comment on type pgbaton.expiry_cause is
 cause: the error, with # for numbers and ids.
 last_error: that of last_job_id; null if it only snoozed, or is deleted.
 May be null: last_error.';
-
-create type pgbaton.schedule_outcome as (
-    name text,
-    job_id bigint,
-    state pgbaton.job_state,
-    resolution text,
-    error_message text,
-    expired_runs integer
-);
-comment on type pgbaton.schedule_outcome is
-'How the latest runs of a schedule ended.
-May be null: job_id, state, resolution, error_message.';

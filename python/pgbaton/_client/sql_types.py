@@ -397,7 +397,6 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "keep_progress": "boolean",
     },
     "run_schedule": {"name": "text"},
-    "schedule_outcomes": {},
     "setting_changes": {"queue": "text", "period": "interval", "max_rows": "integer"},
     "skip_job": {"queue": "text", "job_id": "bigint", "reason": "text"},
     "stop_waiting": {"queue": "text", "job_id": "bigint", "reason": "text"},
@@ -407,7 +406,6 @@ ARGUMENTS: dict[str, dict[str, str]] = {
     "busiest_keys": {"queue": "text", "max_rows": "integer"},
     "estimate_live_stats": {"queue": "text"},
     "expiry_causes": {"queue": "text", "max_jobs": "integer"},
-    "expiry_stats": {"queue": "text"},
     "fifo_stats": {"queue": "text"},
     "find_jobs": {
         "filter": "jsonb",
@@ -447,7 +445,6 @@ ARGUMENTS: dict[str, dict[str, str]] = {
     "payload_changes": {"job_id": "bigint"},
     "queue_history": {"queue": "text", "period": "interval", "step": "interval"},
     "queue_stats": {"queue": "text"},
-    "ready_waits": {"queue": "text"},
     "retry_causes": {"queue": "text"},
     "runnable_jobs": {"queue": "text", "most": "integer"},
     "sample_queues": {},

@@ -17,7 +17,6 @@ import typer
 from pgbaton._util.text import printable_lines
 from pgbaton.cli._errors import say
 from pgbaton.cli._io import Dsn, client_of
-from pgbaton.cli._ready_waits import ready_waits
 from pgbaton.cli._states import state_name
 from pgbaton.cli._text import duration
 from pgbaton.client import Client
@@ -149,7 +148,6 @@ def _dead(client: Client) -> str:
 
 def _queues(client: Client) -> str:
     busy = [queue for queue in client.live_stats() if is_busy(queue)]
-    waits = ready_waits(client)
     table = _table(
         [
             "queue", "ready", "running", "failed", "waiting", "retrying", "scheduled",
@@ -165,7 +163,7 @@ def _queues(client: Client) -> str:
                 q.retrying + q.recovered,
                 q.scheduled,
                 q.blocked_keys,
-                waits.get(q.queue),
+                q.ready_wait,
             )
             for q in busy
         ],

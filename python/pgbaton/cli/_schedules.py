@@ -24,7 +24,7 @@ from pgbaton.cli._io import (
 from pgbaton.cli._payload import read_json
 from pgbaton.cli._setting_options import readable
 from pgbaton.cli._text import when
-from pgbaton.models import ScheduleOutcome
+from pgbaton.models import ScheduleInfo
 
 Name = Annotated[str, typer.Argument(help="Name of the schedule.")]
 
@@ -82,7 +82,7 @@ def create(
 def list_(dsn: Dsn = "", as_json: AsJson = False) -> None:
     """All schedules: when each runs next and what it did last."""
     with client_of(dsn) as client:
-        rows, outcomes = client.list_schedules(), client.schedule_outcomes()
+        rows = client.list_schedules()
     columns = [
         "name",
         "queue",
@@ -96,18 +96,19 @@ def list_(dsn: Dsn = "", as_json: AsJson = False) -> None:
         "last_error",
     ]
     print_rows(rows, columns, as_json, "no schedules")
-    for outcome in outcomes:
-        if problem := _problem_of(outcome):
-            say(f"schedule {outcome.name}: {problem}", style="yellow")
+    for schedule in rows:
+        if problem := _problem_of(schedule):
+            say(f"schedule {schedule.name}: {problem}", style="yellow")
 
 
-def _problem_of(outcome: ScheduleOutcome) -> str | None:
-    job, error = f"job {outcome.job_id}", shorten(outcome.error_message or "", 200)
-    if outcome.expired_runs:
-        runs = f"{outcome.expired_runs} runs" if outcome.expired_runs > 1 else "run"
-        why = "never started" if outcome.state == "unscheduled" else error and f"failed: {error}"
+def _problem_of(schedule: ScheduleInfo) -> str | None:
+    job, error = f"job {schedule.ended_job_id}", shorten(schedule.ended_error or "", 200)
+    state = schedule.ended_state
+    if schedule.expired_runs:
+        runs = f"{schedule.expired_runs} runs" if schedule.expired_runs > 1 else "run"
+        why = "never started" if state == "unscheduled" else error and f"failed: {error}"
         return f"its last {runs} expired; {job} {why or 'did not finish'}"
-    return f"its last run failed; {job}: {error}" if outcome.state == "failed" else None
+    return f"its last run failed; {job}: {error}" if state == "failed" else None
 
 
 def enable(name: Name, dsn: Dsn = "", as_json: AsJson = False) -> None:

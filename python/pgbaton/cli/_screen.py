@@ -14,7 +14,6 @@ from pgbaton._connection.policy import monitoring
 from pgbaton._util.text import printable, sentence
 from pgbaton.cli._hints import hint_of
 from pgbaton.cli._listing import Column, Frame, Listing
-from pgbaton.cli._ready_waits import ready_waits
 from pgbaton.cli._report import is_busy
 from pgbaton.cli._slots import busy_slots, slots_line
 from pgbaton.cli._states import state_name
@@ -92,7 +91,6 @@ class Screen:
         self._max_age = timedelta(seconds=every)
         self._rates = Rates()
         self._queues: list[LiveStat] = []
-        self._waits: dict[str, timedelta | None] = {}
         self._blocked: list[BlockedKey] = []
         self._workers: list[WorkerInfo] = []
         self._slots: list[SlotUsage] = []
@@ -122,7 +120,6 @@ class Screen:
         selected = self._selected()
         # Idle ones come last, where a small terminal cuts them off.
         self._queues = sorted(self._client.live_stats(), key=lambda q: (not is_busy(q), q.queue))
-        self._waits = ready_waits(self._client)
         self._workers = [w for w in self._client.list_workers() if is_alive(w)]
         is_working = self._is_for_people and any(w.running_jobs for w in self._workers)
         self._slots = busy_slots(self._client) if is_working else []
@@ -252,7 +249,7 @@ class Screen:
                 ),
                 number(self._rates.of(row.queue, "enqueued")),
                 number(self._rates.of(row.queue, "completed")),
-                duration(self._waits.get(row.queue)),
+                duration(row.ready_wait),
             ]
             for row in self._queues
         ]

@@ -125,13 +125,7 @@ async def paused(request: Request, query: InQueue) -> Response:
 
 async def schedules(request: Request) -> Response:
     """GET /ui/schedules"""
-    client = state_of(request).client
-    rows = await client.list_schedules()
-    found = await client.schedule_outcomes()
-    bad = {one.name: for_browser(one) for one in found if one.expired_runs or one.state == "failed"}
-    return answer(
-        [shown(row) | ({"outcome": bad[row.name]} if row.name in bad else {}) for row in rows]
-    )
+    return answer([shown(row) for row in await state_of(request).client.list_schedules()])
 
 
 class AuditQuery(InQueue):

@@ -17,7 +17,6 @@ from pgbaton._util.text import plain, sentence
 from pgbaton.http._findings import Findings
 from pgbaton.http._paced import Paced
 from pgbaton.http._responses import log
-from pgbaton.models import LiveStat, ReadyWait
 
 MAX_SAFE_INTEGER = 2**53 - 1
 HOUR = 3600
@@ -199,20 +198,10 @@ async def snapshot(
     """
     data = await chart_data(client, timedelta(seconds=2 * every), clock)
     return data | {
-        "waits": await waits(client, data["queues"].get("rows", [])),
         "limits": await rows_or_error(client.list_queues(only_limited=True)) if with_limits else {},
-        "expiry": await rows_or_error(client.expiry_stats()),
         "workers": await rows_or_error(client.list_workers()),
         "health": await (health.latest() if health else rows_or_error(client.health())),
     }
-
-
-async def waits(client: AsyncClient, stats: list[LiveStat]) -> list[ReadyWait]:
-    """Of the queues that have a ready job. Skips the query if there is none."""
-    if not any(s.pending or s.retrying or s.recovered for s in stats):
-        return []
-    rows = (await rows_or_error(client.ready_waits())).get("rows", [])
-    return [row for row in rows if row.wait is not None]
 
 
 async def rows_or_error(call: Awaitable[list[Any]]) -> dict[str, Any]:

@@ -97,6 +97,9 @@ class AuditEntry:
     job_id: int | None
     singleton_key: str | None
     reason: str | None
+    change: str | None
+    """what it changed in a setting, limit, pause or schedule, from what to what; None if nothing.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -249,20 +252,6 @@ class ExpiryCause:
     last_job_id: int
     last_error: str | None
     """that of last_job_id; None if it only snoozed, or is deleted."""
-
-
-@dataclass(frozen=True, slots=True)
-class ExpiryStat:
-    """How many jobs of a queue missed their deadline: in all, and in the last day."""
-
-    __module__ = "pgbaton.models"
-
-    queue: str
-    expired: int
-    """since the queue was created, whatever its retention."""
-    last_day: int
-    """in the last 24 to 25 hours."""
-    last_expired_at: datetime | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -655,6 +644,11 @@ class JobTotal:
     """
     wait_seconds: float
     """the sum of the times in that histogram."""
+    expired: int
+    """jobs that missed their deadline; also current. They count as unscheduled or stopped too."""
+    expired_last_day: int
+    """those of the last 24 to 25 hours, so it may decrease."""
+    last_expired_at: datetime | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -820,6 +814,12 @@ class LiveStat:
     """the time since the last attempt of such a job; None if there is none."""
     max_retry_count: int
     """the most retries of such a job."""
+    ready_wait: timedelta | None
+    """how long the next job has been claimable, in the lane where that is longest; None if none is.
+    Delays, earlier attempts, snoozes, and waits for a key or a parent do not count, but time
+    under a limit or in a paused queue does. A wait for a key counts once retention has removed
+    the job before it.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -969,17 +969,8 @@ class QueueStat:
     """all live jobs."""
     oldest_ready_age: timedelta | None
     """the age of the next claimable job; None if there is none."""
-
-
-@dataclass(frozen=True, slots=True)
-class ReadyWait:
-    """How long the next job of a queue has been claimable."""
-
-    __module__ = "pgbaton.models"
-
-    queue: str
-    wait: timedelta | None
-    """None if no job is."""
+    ready_wait: timedelta | None
+    """as in live_stats."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -1031,22 +1022,14 @@ class ScheduleInfo:
     last_job_id: int | None
     last_error: str | None
     """why the last run enqueued nothing; None if it enqueued a job."""
-
-
-@dataclass(frozen=True, slots=True)
-class ScheduleOutcome:
-    """How the latest runs of a schedule ended."""
-
-    __module__ = "pgbaton.models"
-
-    name: str
-    job_id: int | None
-    """the last run that has finished or become a dead letter, with its state, resolution and last
-    error; None if none is found.
-    """
-    state: JobState | None
-    resolution: str | None
-    error_message: str | None
+    ended_job_id: int | None
+    """the last run that has finished or become a dead letter; None if none is found."""
+    ended_state: JobState | None
+    """the state, resolution and last error of that job."""
+    ended_resolution: str | None
+    """the state, resolution and last error of that job."""
+    ended_error: str | None
+    """the state, resolution and last error of that job."""
     expired_runs: int
     """how many runs in a row have expired, up to that one."""
 

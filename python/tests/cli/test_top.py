@@ -152,7 +152,8 @@ def total(at: datetime, completed: int) -> JobTotal:
     return JobTotal(
         queue="q", counted_at=at, completed=completed, failed_attempts=0, bounds=[], run_jobs=[],
         run_seconds=0, blocked_jobs=[], blocked_seconds=0, lease_losses=0,
-        wait_jobs=[], wait_seconds=0, **nothing,
+        wait_jobs=[], wait_seconds=0, expired=0, expired_last_day=0, last_expired_at=None,
+        **nothing,
     )  # fmt: skip
 
 

@@ -457,7 +457,6 @@ ENDS_NO_RUNNING_JOB = {
     "list_paused_keys",
     "list_queues",
     "list_schedules",
-    "schedule_outcomes",
     "first_deliveries",
     "last_progress",
     "parent_outcomes",

@@ -208,7 +208,7 @@ def test_limits_that_are_refused_are_not_asked_for_again() -> None:
             return []
 
         estimate_live_stats = job_totals = list_workers = health = findings = nothing
-        expiry_stats = slot_usage = nothing
+        slot_usage = nothing
 
         async def list_queues(self, only_limited: bool) -> list[Any]:
             self.asked += 1

@@ -1,4 +1,4 @@
--- The rows of live_stats for these queues (null: all). Counts that reach cap are estimated from _sampled_spans.
+-- The rows of _live_stats_up_to (queue_ids null: all). Counts that reach cap are estimated from _sampled_spans.
 create or replace function pgbaton._estimate_live_stats(queue_ids integer[], cap integer)
 returns setof pgbaton.live_stat
 language plpgsql stable
@@ -32,7 +32,7 @@ begin
         greatest(l.dlq, case when l.dlq = cap then e.dlq::bigint end),
         l.oldest_ready_age,
         greatest(l.blocked_keys, case when l.blocked_keys = cap then e.blocked_keys::bigint end),
-        l.longest_block, l.max_retry_count
+        l.longest_block, l.max_retry_count, l.ready_wait
     from pgbaton._live_stats_up_to(
         queue_ids, cap,
         -- Queues whose estimate is far above the cap, from a sample that is large enough to trust.

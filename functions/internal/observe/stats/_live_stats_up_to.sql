@@ -1,4 +1,4 @@
--- The rows of live_stats with each count capped at most, which bounds the rows read for each queue.
+-- The rows of live_stats without ready_wait. Each count is capped at most, which bounds the rows read for each queue.
 -- backlogged_ids: queues known to reach the cap of waiting jobs. These are not counted, because nearly every waiting
 -- job is on a different page.
 create or replace function pgbaton._live_stats_up_to(queue_ids integer[], most integer, backlogged_ids integer[])
@@ -22,7 +22,8 @@ begin
         coalesce((v_running -> q.id::text)::bigint, 0),
         least(r.retrying + t.retrying, most)::bigint, least(r.recovered + t.recovered, most)::bigint,
         f.jobs, v_now - n.created_at,
-        least(f.keys + t.keys, most), v_now - least(f.since, t.since), greatest(f.retries, t.retries, 0)
+        least(f.keys + t.keys, most), v_now - least(f.since, t.since), greatest(f.retries, t.retries, 0),
+        null::interval
     from pgbaton.queue as q
     cross join lateral pgbaton._queue_lane_heads(q.id, q.policy, most) as l
     cross join lateral (

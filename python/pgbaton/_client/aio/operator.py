@@ -39,7 +39,6 @@ from pgbaton.models import (
     FailureCause,
     PausedKeyInfo,
     ScheduleInfo,
-    ScheduleOutcome,
     WaitCause,
 )
 
@@ -453,7 +452,7 @@ class OperatorCalls(Caller):
 
         Returns:
             list[AuditEntry]: with the fields id, at, actor, action, queue, job_id,
-                singleton_key, reason.
+                singleton_key, reason, change.
         """
         return await self._rows(
             AuditEntry,
@@ -538,13 +537,17 @@ class OperatorCalls(Caller):
         )
 
     async def list_schedules(self) -> list[ScheduleInfo]:
-        """All schedules, ordered by name: what each enqueues, its next run and the result of its
-        last run.
+        """All schedules, ordered by name: what each enqueues, its next run and how its latest runs
+        ended.
+
+        Reads each schedule's last job, and the last 100 finished jobs of its type, priority and
+        tags.
 
         Returns:
             list[ScheduleInfo]: with the fields name, queue, cron, time_zone, payload, priority,
                 singleton_key, job_type, tags, missed_runs, is_paused, next_run_at, last_run_at,
-                last_job_id, last_error.
+                last_job_id, last_error, ended_job_id, ended_state, ended_resolution,
+                ended_error, expired_runs.
         """
         return await self._rows(ScheduleInfo, "list_schedules", {})
 
@@ -831,22 +834,6 @@ class OperatorCalls(Caller):
         """
         return await self._value(int, "run_schedule", {"name": text(name)})
 
-    async def schedule_outcomes(self) -> list[ScheduleOutcome]:
-        """How the latest runs of each schedule ended, ordered by name.
-
-        job_id: the last run that has finished or become a dead letter, with its state,
-        resolution and last error; None if none is found. expired_runs: how many runs in a row
-        have expired, up to that one.
-
-        Reads the schedule's last job, and the last 100 finished jobs of its type, priority and
-        tags.
-
-        Returns:
-            list[ScheduleOutcome]: with the fields name, job_id, state, resolution,
-                error_message, expired_runs.
-        """
-        return await self._rows(ScheduleOutcome, "schedule_outcomes", {})
-
     async def setting_changes(
         self, queue: str | None = None, period: Interval | None = None, max_rows: int | None = None
     ) -> list[AuditEntry]:
@@ -867,7 +854,7 @@ class OperatorCalls(Caller):
 
         Returns:
             list[AuditEntry]: with the fields id, at, actor, action, queue, job_id,
-                singleton_key, reason.
+                singleton_key, reason, change.
         """
         return await self._rows(
             AuditEntry,

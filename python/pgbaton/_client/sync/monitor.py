@@ -22,7 +22,6 @@ from pgbaton._serde.arguments import (
 from pgbaton.models import (
     Alarm,
     ExpiryCause,
-    ExpiryStat,
     FifoStat,
     Finding,
     HealthCheck,
@@ -43,7 +42,6 @@ from pgbaton.models import (
     QueueHistoryPoint,
     QueueInfo,
     QueueStat,
-    ReadyWait,
     RetryCause,
     RunnableCount,
     SlotUsage,
@@ -119,7 +117,7 @@ class MonitorCalls(Caller):
         Returns:
             list[LiveStat]: with the fields queue, policy, is_paused, pending, scheduled,
                 waiting, processing, retrying, recovered, dlq, oldest_ready_age, blocked_keys,
-                longest_block, max_retry_count.
+                longest_block, max_retry_count, ready_wait.
         """
         return self._rows(LiveStat, "estimate_live_stats", {}, queue=text(queue))
 
@@ -145,24 +143,6 @@ class MonitorCalls(Caller):
         return self._rows(
             ExpiryCause, "expiry_causes", {}, queue=text(queue), max_jobs=integer(max_jobs)
         )
-
-    def expiry_stats(self, queue: str | None = None) -> list[ExpiryStat]:
-        """How many jobs of each queue (or the named one) missed their deadline, ordered by name.
-
-        job_totals counts the same jobs as unscheduled or stopped.
-
-        expired: since the queue was created, whatever its retention. last_day: in the last 24 to
-        25 hours.
-
-        Raises UnknownQueue or NotPermitted.
-
-        Args:
-            queue (str): only this queue; None for all.
-
-        Returns:
-            list[ExpiryStat]: with the fields queue, expired, last_day, last_expired_at.
-        """
-        return self._rows(ExpiryStat, "expiry_stats", {}, queue=text(queue))
 
     def fifo_stats(self, queue: str | None = None) -> list[FifoStat]:
         """One row for each key of the FIFO queues (or of the named one): its number of jobs, the
@@ -435,7 +415,7 @@ class MonitorCalls(Caller):
 
         The totals never decrease, so they suit monitoring counters. They are computed from the
         retained history, and miss jobs that retention or delete_jobs removed before they were
-        counted. Only lease_losses is counted immediately and is always current.
+        counted. Lost leases and expired jobs are counted immediately, and are always current.
 
         Raises UnknownQueue, psycopg.errors.NullValueNotAllowed or
         psycopg.errors.InvalidParameterValue.
@@ -451,7 +431,7 @@ class MonitorCalls(Caller):
             list[JobTotal]: with the fields queue, counted_at, enqueued, completed, failed,
                 stopped, unscheduled, unknown_stopped, failed_attempts, bounds, run_jobs,
                 run_seconds, blocked_jobs, blocked_seconds, lease_losses, wait_jobs,
-                wait_seconds.
+                wait_seconds, expired, expired_last_day, last_expired_at.
         """
         return self._rows(JobTotal, "job_totals", {}, queue=text(queue), max_age=interval(max_age))
 
@@ -683,7 +663,9 @@ class MonitorCalls(Caller):
         the highest retry count.
 
         Reads only live jobs, so unlike queue_stats its cost does not grow with history. The age
-        leaves out jobs under a timed pause.
+        and ready_wait leave out jobs under a timed pause.
+
+        For ready_wait, it reads the first job of up to 1,000 lanes of each queue.
 
         Raises UnknownQueue or psycopg.errors.InvalidParameterValue.
 
@@ -698,7 +680,7 @@ class MonitorCalls(Caller):
         Returns:
             list[LiveStat]: with the fields queue, policy, is_paused, pending, scheduled,
                 waiting, processing, retrying, recovered, dlq, oldest_ready_age, blocked_keys,
-                longest_block, max_retry_count.
+                longest_block, max_retry_count, ready_wait.
         """
         return self._rows(LiveStat, "live_stats", {}, queue=text(queue), most=integer(most))
 
@@ -765,29 +747,9 @@ class MonitorCalls(Caller):
 
         Returns:
             list[QueueStat]: with the fields queue, pending, scheduled, waiting, processing,
-                retrying, dlq, completed, total, oldest_ready_age.
+                retrying, dlq, completed, total, oldest_ready_age, ready_wait.
         """
         return self._rows(QueueStat, "queue_stats", {}, queue=text(queue))
-
-    def ready_waits(self, queue: str | None = None) -> list[ReadyWait]:
-        """For each queue (or the named one), ordered by name, how long its next job has been
-        claimable; None if none is.
-
-        With several lanes, it is the longest such wait. Delays, earlier attempts, snoozes, and
-        waits for a key or a parent do not count. Time under a limit or in a paused queue does;
-        jobs under a timed pause are left out. The end of a wait for a key is read from the job
-        before it, so that wait counts once retention has removed that job. Reads the first job
-        of up to 1,000 lanes of each queue.
-
-        Raises UnknownQueue or NotPermitted.
-
-        Args:
-            queue (str): only this queue; None for all.
-
-        Returns:
-            list[ReadyWait]: with the fields queue, wait.
-        """
-        return self._rows(ReadyWait, "ready_waits", {}, queue=text(queue))
 
     def retry_causes(self, queue: str | None = None) -> list[RetryCause]:
         """Why attempts are failing: the jobs of a queue (None: of all) that wait for a retry or are

@@ -19,7 +19,6 @@ const counts = new Map(); // queue → [[second, enqueued, completed]]
 let sampled = new Map(); // queue → [[second, enqueue rate, completion rate, age]], from the database
 let earliest = Infinity;
 let latest = []; // the queues as they were last seen
-let waits = new Map(); // queue → seconds for which its next job has been ready
 let limits = null; // queue → its limits, of those that have some; null: they cannot be seen
 
 // The latest point, and before it one every few seconds.
@@ -166,8 +165,8 @@ function updateQueue(row, queue) {
   draw($("svg", ageCell), [["age", allAges(queue.queue)]]);
   const age = queue.oldest_ready_age === null ? "–" : duration(queue.oldest_ready_age);
   $("svg", ageCell).setAttribute("aria-label", `the next job is ${age} old`);
-  const wait = waits.get(queue.queue);
-  const differs = wait !== undefined && queue.oldest_ready_age - wait > SAME_AGE;
+  const wait = queue.ready_wait;
+  const differs = wait !== null && queue.oldest_ready_age - wait > SAME_AGE;
   figures($(".figure", ageCell), [["age", age], ["sub", differs ? `ready for ${duration(wait)}` : ""]]);
   offerActions(actions, queue);
 }
@@ -237,7 +236,6 @@ function showFindings(picture) {
 export function showHome(picture) {
   rememberAll(picture);
   const section = $("#queues");
-  waits = new Map(picture.waits?.map(({ queue, wait }) => [queue, wait]));
   latest = inOrderOf(picture.findings?.rows ?? [], picture.queues.rows ?? []);
   limits = picture.limits.rows ? new Map(picture.limits.rows.map((limit) => [limit.queue, limit])) : null;
   setCount(section, latest.length);

@@ -87,11 +87,11 @@ function makeSchedule(schedule) {
   );
 }
 
-function problemOf(outcome) {
-  if (!outcome) return "";
-  const runs = outcome.expired_runs > 1 ? `${outcome.expired_runs} runs` : "run";
-  const why = outcome.state === "unscheduled" ? "it never started" : outcome.error_message?.replace(/^(.{200}).+/su, "$1…");
-  return `The last ${runs} ${outcome.expired_runs ? "expired" : "failed"}${why ? `: ${why}` : ""}`;
+function problemOf(schedule) {
+  if (!schedule.expired_runs && schedule.ended_state !== "failed") return "";
+  const runs = schedule.expired_runs > 1 ? `${schedule.expired_runs} runs` : "run";
+  const why = schedule.ended_state === "unscheduled" ? "it never started" : schedule.ended_error?.replace(/^(.{200}).+/su, "$1…");
+  return `The last ${runs} ${schedule.expired_runs ? "expired" : "failed"}${why ? `: ${why}` : ""}`;
 }
 
 function updateSchedule(row, schedule) {
@@ -104,7 +104,7 @@ function updateSchedule(row, schedule) {
     last.dataset.said = `${said} ${schedule.last_job_id}`;
     last.replaceChildren(said, ...(schedule.last_job_id === null ? [] : [", job ", jobLink(schedule.last_job_id)]));
   }
-  setText($(".error", row), schedule.last_error ?? problemOf(schedule.outcome));
+  setText($(".error", row), schedule.last_error ?? problemOf(schedule));
   const actions = row.cells[4];
   const offered = `${schedule.is_paused} ${isNarrowed()}`;
   if (actions.dataset.offered === offered) return;

@@ -12,7 +12,7 @@ const TABS = [
   ["failed", "queues", ["dlq"]],
   ["completed", "totals", ["completed"]],
   ["stopped,unscheduled,unknown_stopped", "totals", ["stopped", "unscheduled", "unknown_stopped"]],
-  ["expired", "expiry", ["expired"]],
+  ["expired", "totals", ["expired"]],
 ];
 let picture = null;
 let filter = new URLSearchParams();
@@ -21,7 +21,7 @@ const total = (rows, fields) => number(rows.flatMap((row) => fields.map((field) 
 
 export function startTabs(choose) {
   $("#tabs").append(...TABS.map(([states, part]) => el(
-    "button", { type: "button", onclick: () => choose(states), title: ["totals", "expiry"].includes(part) && "The count includes jobs that retention has removed" },
+    "button", { type: "button", onclick: () => choose(states), title: part === "totals" && "The count includes jobs that retention has removed" },
     states === "" ? "All" : groupTitle(states.split(",")[0]), " ", el("span", { class: "count" }),
   )));
 }
@@ -39,7 +39,7 @@ export function showTabs(shown) {
     const tab = $("#tabs").children[n];
     tab.setAttribute("aria-pressed", String(states === (filter.get("state") ?? "")));
     const rows = isCounted && picture?.[part]?.rows?.filter((row) => row.queue === (filter.get("queue") ?? row.queue));
-    tab.hidden = part === "expiry" && states !== filter.get("state") && !picture?.expiry?.rows?.some((row) => row.expired > 0);
+    tab.hidden = states === "expired" && states !== filter.get("state") && !picture?.totals?.rows?.some((row) => row.expired > 0);
     setText($(".count", tab), rows ? (part === "queues" ? liveCount : total)(rows, fields) : "");
   });
 }

@@ -47,5 +47,5 @@ def test_a_job_completes_while_its_successor_expires(fifo, open_session, clock, 
     assert fifo.complete(running) == ["ok"]
     maintenance.end(end)
     assert run_all(fifo) == [last]
-    assert fifo.one("select expired from pgbaton.expiry_stats('q')") == 1
+    assert fifo.one("select expired from pgbaton.job_totals('q')") == 1
     sound()
