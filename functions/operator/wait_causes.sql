@@ -1,5 +1,5 @@
--- The causes that why_not_running names, as rows, the immediate reason first. If the job waits for a parent or the
--- holder of its key (blocker_id), the causes of that job follow, for up to 10 such steps, and then those further on
+-- Why a job is not running: a row for each cause, the immediate reason first. If the job waits for a parent or the
+-- holder of its key (blocker_id), the causes of that job follow, for up to 10 such steps, and then up to 20 further on
 -- that need an operator. job_id and queue are those of the job that a row concerns. headline and advice are for people,
 -- and their wording may change.
 -- kind: the cause, such as key, dependency, failed or "paused queue"; later versions may add kinds.
@@ -20,17 +20,15 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-    v_causes pgbaton.cause[] := array(select c from pgbaton._causes_of_job(job_id) as c);
-    v_first constant pgbaton.cause := v_causes[1];
+    v_causes pgbaton.wait_cause[] := array(select c from pgbaton._own_causes(job_id, 'operate') as c);
     v_seen bigint[] := array[job_id];
-    v_next bigint := v_first.blocker_id;
-    v_more pgbaton.cause[];
-    v_told jsonb;
+    v_next bigint := (v_causes[1]).blocker_id;
+    v_more pgbaton.wait_cause[];
 begin
     while v_next <> all (v_seen) and cardinality(v_seen) <= 10 loop
         exit when (pgbaton._live_span(v_next)).lo is null;
         begin
-            v_more := array(select c from pgbaton._causes_of_job(v_next) as c);
+            v_more := array(select c from pgbaton._own_causes(v_next, 'operate') as c);
         exception when sqlstate 'PB002' then  -- the caller may not operate it, or it was deleted between the reads
             exit;
         end;
@@ -38,23 +36,14 @@ begin
         v_seen := v_seen || v_next;
         v_next := (v_more[1]).blocker_id;
     end loop;
-    -- A worker's pause ends by itself, so it must not hide that of an operator.
-    select coalesce(jsonb_agg(a.action), '[]') into v_told
-    from unnest(v_causes) as c cross join lateral jsonb_array_elements(c.actions) as a (action)
-    where c.kind <> 'queue pause';
-    v_causes := v_causes || array(select c from pgbaton._causes_upstream(job_id, v_told) as c);
+    v_causes := v_causes || array(select c from pgbaton._upstream_causes(job_id, (v_causes[1]).queue, v_causes) as c);
     return query
-    select
-        d.kind, d.job_id, coalesce(d.queue, v_first.queue), d.blocker_id, d.since, d.until, d.headline,
-        coalesce(d.error, (
-            select r.last_error from pgbaton.job_report as r where d.kind = 'failed' and r.job_id = d.job_id
-        )),
-        d.advice, d.actions -> 0 ->> 'action', d.actions -> 0 -> 'arguments', coalesce(d.actions - 0, '[]')
+    select (v_causes[d.place]).*
     from (
         -- Several of the jobs can share a cause, such as a limit of their queue.
-        select distinct on (c.queue, c.headline) c.* from unnest(v_causes) with ordinality as c
-        order by c.queue, c.headline, c.ordinality
+        select min(c.ordinality)::integer as place from unnest(v_causes) with ordinality as c
+        group by c.queue, c.headline
     ) as d
-    order by d.ordinality;
+    order by d.place;
 end;
 $$;

@@ -1,7 +1,5 @@
--- Says why a job is not running. The first sentence gives the immediate reason. Then follows every other cause that
--- needs an operator, each with the call that resolves it: a failed or cancelled job, a dependency cycle, or a paused
--- queue or key. This includes the causes of the jobs that it waits for, directly or indirectly; it reads up to 10,000
--- of them and names up to 20 causes. Nothing is revealed about queues that you were not granted. Raises PB002 or 22004.
+-- The rows of wait_causes as text: the immediate reason first, and each cause with its advice and the calls that
+-- resolve it. The wording may change, so a program should read the rows. Raises PB002 or 22004.
 create or replace function pgbaton.why_not_running(job_id bigint)
 returns text
 language plpgsql volatile security definer
@@ -11,17 +9,20 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
-declare
-    v_causes constant pgbaton.cause[] := array(select c from pgbaton._causes_of_job(job_id) as c);
-    v_told constant jsonb := (
-        select coalesce(jsonb_agg(a.action), '[]')
-        from unnest(v_causes) as c cross join lateral jsonb_array_elements(c.named) as a (action)
-        where c.sentence is not null
-    );
 begin
-    return array_to_string(
-        array(select c.sentence from unnest(v_causes) as c)
-        || array(select c.sentence from pgbaton._causes_upstream(job_id, v_told) as c), ' '
+    return (
+        select string_agg(concat_ws(
+            ' ', concat(c.headline, ' (' || w.times || ')', '.'), 'Error: ' || rtrim(c.error, '.') || '.', c.advice,
+            'Call ' || w.calls || '.'
+        ), ' ' order by c.ordinality)
+        from pgbaton.wait_causes(job_id) with ordinality as c
+        cross join lateral (
+            select
+                nullif(concat_ws(', ', 'since ' || c.since, 'until ' || c.until), '') as times,
+                pgbaton._call_text(c.action, c.arguments)
+                || concat(string_agg(' or ' || pgbaton._call_text(a.action, a.arguments), '')) as calls
+            from jsonb_to_recordset(c.alternatives) as a (action text, arguments jsonb)
+        ) as w
     );
 end;
 $$;

@@ -33,3 +33,13 @@ create or replace function tap.take_labels(queue text) returns void language sql
     select pgbaton.set_fifo_mode($1, false) from pgbaton.list_queues() as l where l.queue = $1 and l.policy = 'standard';
     select pgbaton.set_tenant_mode($1, false) from pgbaton.get_queue($1) as m where not (m.has_tenants or m.tenants_are_labels);
 $$;
+
+-- The kinds of a job's wait causes with their actions, such as "key, failed: retry_job".
+create or replace function tap.causes(job_id bigint) returns text language sql as $$
+    select string_agg(concat_ws(': ', c.kind, c.action), ', ') from pgbaton.wait_causes(job_id) as c
+$$;
+
+-- The immediate reason why a job waits.
+create or replace function tap.cause(job_id bigint) returns pgbaton.wait_cause language sql as $$
+    select c from pgbaton.wait_causes(job_id) as c limit 1
+$$;

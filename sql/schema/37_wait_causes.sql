@@ -19,21 +19,3 @@ comment on type pgbaton.wait_cause is
 job_id: the job that it concerns: the one asked about, or one that this waits for.
 blocker_id: the parent or the key''s holder that this job waits for.
 May be null: blocker_id, since, until, error, advice, action.';
-
-create type pgbaton.cause as (
-    kind text,
-    job_id bigint,
-    queue text,
-    blocker_id bigint,
-    since timestamptz,
-    until timestamptz,
-    headline text,
-    error text,
-    advice text,
-    actions jsonb,
-    sentence text,
-    named jsonb
-);
-comment on type pgbaton.cause is
-'Internal: a wait_cause with all its actions in one array. sentence: its part of why_not_running. named: the actions
-that this sentence names, which may be those of another job.';

@@ -117,12 +117,10 @@ def test_headlines_name_each_state_as_the_tables_do(conn):
     assert dict(named) == {state: STATE_NAMES[state].partition(",")[0] for state in JobState}
 
 
-def test_job_why_has_the_names_and_why_not_running_those_of_sql(run, client):
+def test_job_why_has_the_names(run, client):
     parent = client.enqueue_job("mail")
     child = client.enqueue_job("mail", after=[parent])
     client.claim_job_batch("w", ["mail"])
     assert f"waits for job {parent}, which is running." in run.out("job", "why", child)
-    assert f"waits for job {parent}, which is active." in client.why_not_running(child)
     client.cancel_jobs(job_ids=[child])
     assert f"Job {child} has finished: cancelled" in run.out("job", "why", child)
-    assert f"Job {child} has finished: unscheduled at" in client.why_not_running(child)

@@ -57,7 +57,7 @@ def test_monitoring_works_on_a_standby(primary: Server) -> None:
             assert reader.get_job(job_id).payload == [1]
             assert reader.queue_stats("mail")[0].pending == 1
             assert (reader.wake_ups(), reader.job_totals()[0].lease_losses) == (0, 0)
-            assert "claimable" in reader.why_not_running(job_id)
+            assert reader.wait_causes(job_id)[0].kind == "no worker"
             assert [q.queue for q in reader.list_queues()] == ["mail"]
             assert {check.status for check in reader.health()} <= {"ok", "warn", "bad"}
             with pytest.raises(psycopg.errors.ReadOnlySqlTransaction):

@@ -89,6 +89,10 @@ class Session:
     def one(self, query: LiteralString, *args: Any, **named: Any) -> Any:
         return self.rows(query, *args, **named)[0][0]
 
+    def causes(self, job: int) -> list[tuple[Any, ...]]:
+        """The kind and the action of each of a job's wait causes."""
+        return self.rows("select kind, action from pgbaton.wait_causes(%s::bigint)", job)
+
     def start(self, query: LiteralString, *args: Any, **named: Any) -> Waiting:
         self._started = self._thread.submit(self.rows, query, *args, **named)
         return Waiting(self, self._started)

@@ -227,7 +227,7 @@ class Scenario:
             name, arguments = self.random.choice(sorted(advice[job]))
             self.call(f"{name}({arguments})")
             if name == "stop_waiting":
-                self.released.add(int(arguments.rpartition(",")[2]))
+                self.released.add(int(arguments.rpartition("=>")[2]))
             self.drain()
             calls, has_cycle = self.advice(job)
             assert (name, arguments) not in calls, "the call did not help"

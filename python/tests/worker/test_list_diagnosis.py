@@ -20,6 +20,7 @@ def test_a_list_that_is_filling_is_no_finding(dsn, client):
     worker.handler("mail")(lambda job: None)
     with running(worker):
         wait_until(lambda: "list" in [found.kind for found in client.findings()], "a note")
-        assert "max_wait of its handler ends at" in client.why_not_running(job_id)
+        [cause] = client.wait_causes(job_id)
+        assert (cause.kind, cause.until is not None) == ("list", True)
         statuses = {check.check_name: check.status for check in client.health()}
     assert statuses["waiting jobs"] == "ok"

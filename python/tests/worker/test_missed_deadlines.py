@@ -104,7 +104,7 @@ def test_a_snooze_past_the_deadline_is_reported_but_is_no_failed_attempt(dsn, cl
     worker.run(burst=True)
     assert (heard.counts, heard.expired[0].message) == ((0, 0, 1), "status 429")
     assert [record.job_id for record in errors(caplog)] == [job_id]
-    assert "expired early" in client.why_not_running(job_id)
+    assert [cause.kind for cause in client.wait_causes(job_id)] == ["expired"]
 
 
 @pytest.mark.parametrize("runner", ["worker", "run_jobs"])

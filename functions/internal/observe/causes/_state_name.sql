@@ -1,4 +1,4 @@
--- What a headline calls a state, as in docs/states.md. The sentences of why_not_running use the names of SQL.
+-- What a headline calls a state, as in docs/states.md.
 create or replace function pgbaton._state_name(state pgbaton.job_state)
 returns text
 language sql stable parallel safe

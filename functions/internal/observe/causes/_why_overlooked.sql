@@ -1,4 +1,4 @@
--- Explains that claims overlook a live job, because a scan starts beyond it or its event is missing. Otherwise null.
+-- The headline for a live job that claims overlook, because a scan starts beyond it or its event is missing; else null.
 -- event_floor: the result of _event_floor. Reads all rows in one snapshot.
 create or replace function pgbaton._why_overlooked(job_id bigint, event_floor bigint)
 returns text
@@ -45,7 +45,6 @@ begin
             select from pgbaton.paused_key as k where k.queue_id = v_span.queue_id and k.singleton_key = v_span.held_key
         );
     end if;
-    return 'Claims overlook job ' || job_id || ': ' || v_cause
-        || '. Maintenance repairs this, so make sure that pgbaton.run_maintenance() runs every minute.';
+    return 'Claims overlook job ' || job_id || ': ' || v_cause;
 end;
 $$;

@@ -7,7 +7,7 @@ begin
     return (
         select 'The tenant also has limits of its own: ' || nullif(concat_ws(
             ' and ', case when not l.inherits_max_running then l.max_running || ' at once' end,
-            case when not l.inherits_rate then l.rate_count || ' per ' || l.rate_interval end
+            case when not l.inherits_rate then pgbaton._rate_words(l.rate_count, l.rate_interval) end
         ), '') || '.'
         from pgbaton._tenant_limit(queue_id, tenant) as l
         where l.tenant <> ''

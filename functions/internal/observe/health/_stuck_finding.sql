@@ -15,7 +15,9 @@ declare
         select pgbaton._now() - max(c.at) < coalesce(v_declared, '1 hour') from pgbaton._latest_changes(v_queue) as c
         where (select a.action from pgbaton.audit as a where a.id = c.audit_id) = 'pause_queue'
     ) is not true end;
-    v_parent constant pgbaton.cause := case when cause in ('blocked', 'cycle') then pgbaton._cause_parent(job_id) end;
+    v_parent constant pgbaton.wait_cause := case
+        when cause in ('blocked', 'cycle') then pgbaton._cause_of_parent(job_id)
+    end;
 begin
     return case cause
         when 'paused queue' then pgbaton._finding(

@@ -893,10 +893,10 @@ class OperatorCalls(Caller):
         )
 
     def wait_causes(self, job_id: int) -> list[WaitCause]:
-        """The causes that why_not_running names, as rows, the immediate reason first.
+        """Why a job is not running: a row for each cause, the immediate reason first.
 
         If the job waits for a parent or the holder of its key (blocker_id), the causes of that
-        job follow, for up to 10 such steps, and then those further on that need an operator.
+        job follow, for up to 10 such steps, and then up to 20 further on that need an operator.
         job_id and queue are those of the job that a row concerns. headline and advice are for
         people, and their wording may change.
 
@@ -928,13 +928,10 @@ class OperatorCalls(Caller):
         return self._rows(WaitCause, "wait_causes", {"job_id": integer(job_id)})
 
     def why_not_running(self, job_id: int) -> str:
-        """Says why a job is not running.
+        """The rows of wait_causes as text: the immediate reason first, and each cause with its
+        advice and the calls that resolve it.
 
-        The first sentence gives the immediate reason. Then follows every other cause that needs
-        an operator, each with the call that resolves it: a failed or cancelled job, a dependency
-        cycle, or a paused queue or key. This includes the causes of the jobs that it waits for,
-        directly or indirectly; it reads up to 10,000 of them and names up to 20 causes. Nothing
-        is revealed about queues that you were not granted.
+        The wording may change, so a program should read the rows.
 
         Raises UnknownJob or psycopg.errors.NullValueNotAllowed.
 
@@ -942,6 +939,7 @@ class OperatorCalls(Caller):
             job_id (int): the job's id.
 
         Returns:
-            str: says why a job is not running.
+            str: the rows of wait_causes as text: the immediate reason first, and each cause with
+                its advice and the calls that resolve it.
         """
         return self._value(str, "why_not_running", {"job_id": integer(job_id)})

@@ -153,8 +153,7 @@ def test_a_key_that_old_snapshots_cannot_pass_on_is_explained(
     assert worker.claim("q") == {}
     worker.commit()
 
-    why = db.one("select pgbaton.why_not_running(%s::bigint)", second)
-    assert "call pgbaton.run_maintenance() under READ COMMITTED" in why
+    assert db.causes(second)[0] == ("key", "run_maintenance")
 
     db.rows("select pgbaton.run_maintenance()")
     worker.begin_with_snapshot(level)

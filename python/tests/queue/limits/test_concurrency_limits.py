@@ -226,7 +226,7 @@ def test_max_running_holds_for_any_batch_size(db: Session) -> None:
 
 @pytest.mark.parametrize("policy", ["standard", "fifo", "singleton"])
 def test_a_delayed_retry_uses_no_slot(db: Session, clock: Clock, policy: str) -> None:
-    """In a FIFO queue it still holds its key, and why_not_running says so."""
+    """In a FIFO queue it still holds its key, and wait_causes says so."""
     clock.skip_midnight()
     limited(db, "max_running => 1", policy)
     for key in ("a", "a", "b"):
@@ -238,8 +238,7 @@ def test_a_delayed_retry_uses_no_slot(db: Session, clock: Clock, policy: str) ->
     db.complete(held)
     assert len(db.claim("q")) == (0 if policy == "fifo" else 1)
     if policy == "fifo":
-        said = db.one("select pgbaton.why_not_running(%s)", job)
-        assert "runs not before" in said
+        assert db.causes(job)[0][0] == "backoff"
 
 
 def test_a_claim_does_not_read_the_backlog_of_a_full_queue(db: Session) -> None:

@@ -147,10 +147,6 @@ def health(db):
     ]
 
 
-def why(db, job):
-    return db.one("select pgbaton.why_not_running(%s)", job)
-
-
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("name", DAMAGE)
 def test_damage_is_explained_repaired_and_reported(db, clock, sound, name, level):
@@ -158,7 +154,7 @@ def test_damage_is_explained_repaired_and_reported(db, clock, sound, name, level
     job = make_job(db)
     clock.advance("10 minutes")
     db.rows(damage)
-    assert why(db, job).startswith(f"Claims overlook job {job}: ")
+    assert db.causes(job)[0] == ("overlooked", "run_maintenance")
     maintain(db, level)
     claimed = db.claim("q")
     assert list(claimed) == [job]
@@ -180,7 +176,7 @@ def test_damage_is_explained_repaired_and_reported(db, clock, sound, name, level
 def test_work_that_only_awaits_a_claim_is_no_damage(db, clock, make_job, level):
     job = make_job(db)
     clock.advance("10 minutes")
-    assert "overlook" not in why(db, job)
+    assert ("overlooked", "run_maintenance") not in db.causes(job)
     maintain(db, level)
     assert list(db.claim("q")) == [job]
     assert health(db)[0] == "ok"

@@ -125,4 +125,4 @@ def test_an_open_completion_keeps_an_expired_lease(db: Session, open_session, jo
     clock.advance("1 hour")
     assert db.claim("q") == {}
     assert holds(db, jobs[0]) == ("running", ["running", "open transaction"])
-    assert f"Also, an open transaction (session {worker.pid})" in why(db, jobs[0])
+    assert f"an open transaction (session {worker.pid})" in why(db, jobs[0])

@@ -144,9 +144,8 @@ def test_a_scheduled_head_holds_its_key(fifo: Session, clock: Clock, bulk: bool)
         head = fifo.enqueue("q", "k", delay="1 day")
     sibling, other = fifo.enqueue("q", "k"), fifo.enqueue("q", "other")
     assert run_all(fifo) == [other]
-    reason = fifo.one("select pgbaton.why_not_running(%s)", sibling)
-    assert f"waits behind job {head} of its key" in reason
-    assert "runs not before" in reason
+    causes = fifo.rows("select kind, job_id from pgbaton.wait_causes(%s)", sibling)
+    assert causes == [("key", sibling), ("delay", head)]
     ((key, job, due),) = fifo.rows(
         "select singleton_key, job_id, next_run_at - pgbaton._now()"
         " from pgbaton.blocked_keys('q', include_busy => true)"
@@ -182,7 +181,7 @@ def test_a_dead_letter_holds_its_key(fifo: Session) -> None:
     assert fifo.claim("q") == {}
     assert fifo.enqueue("q", "k") != failed
     assert fifo.claim("q") == {}
-    assert str(failed) in fifo.one("select pgbaton.why_not_running(%s)", sibling)
+    assert fifo.causes(sibling) == [("key", None), ("failed", "retry_job")]
 
 
 def test_retry_keeps_the_position_and_requeue_goes_last(fifo: Session, sound: Sound) -> None:

@@ -207,9 +207,8 @@ def test_a_parent_that_blocks_its_own_child_times_out_and_is_explained(
     with Client(races_dsn) as client:
         assert client.wait_for_outcomes([child], timedelta(milliseconds=20)) == []
     assert q.claim("q") == {}
-    why = q.one("select pgbaton.why_not_running(%s)", child)
-    assert 'queue "q" has reached its concurrency limit of 1' in why
-    assert f"job {parent} of worker worker {q.pid} has been running longest" in why
+    [(kind, advice)] = q.rows("select kind, advice from pgbaton.wait_causes(%s)", child)
+    assert (kind, f"Job {parent} " in advice) == ("queue concurrency", True)
     q.complete(held)
     assert run_all(q) == [child]
 

@@ -66,8 +66,11 @@ def settle(worker: Session) -> None:
     worker.rows("select pgbaton.drop_queue('nothing')")
 
 
-def waits_for(db: Session, job: int) -> str:
-    return db.one("select pgbaton.why_not_running(%s)", job)
+def waits_for(db: Session, job: int) -> list[int]:
+    """The chain of parents and holders of keys in the way of a job."""
+    return db.one(
+        "select array_remove(array_agg(blocker_id), null) from pgbaton.wait_causes(%s)", job
+    )
 
 
 # Fan-in ---------------------------------------------------------------------------------------
@@ -294,9 +297,8 @@ def test_a_child_blocked_by_a_failed_parent_is_listed(flow: Session, sound: Soun
         "select queue, job_id, waits_for, waits_for_queue, state::text, last_error"
         " from pgbaton.blocked_jobs()"
     ) == [("other", child, parent, "q", "failed", "no")]
-    said = waits_for(flow, child)
-    assert f"waits for job {parent}" in said
-    assert f"pgbaton.retry_job('q', {parent})" in said
+    assert waits_for(flow, child) == [parent]
+    assert ("failed", "retry_job") in flow.causes(child)
     flow.rows("select pgbaton.retry_job('q', %s)", parent)
     assert flow.rows("select from pgbaton.blocked_jobs()") == []
     run_one(flow, parent)
@@ -381,7 +383,7 @@ def test_every_parent_outcome_with_every_on_failed(flow: Session, sound: Sound, 
     assert state(flow, children["cancel"]) == "unscheduled"
     assert state(flow, children["wait"]) == "pending"
     assert flow.rows("select job_id from pgbaton.blocked_jobs('other')") == [(children["wait"],)]
-    assert f"waits for job {parent}" in waits_for(flow, children["wait"])
+    assert waits_for(flow, children["wait"]) == [parent]
     flow.rows("select pgbaton.stop_waiting('other', %s, 'enough')", children["wait"])
     run_one(flow, children["wait"], "other")
     if end != "goes with its queue":
@@ -602,7 +604,7 @@ def test_a_child_follows_the_rules_of_its_queue(flow: Session, sound: Sound) -> 
     children = [after(flow, parent, queue="k", key="a") for _ in range(10)]
     behind = flow.enqueue("k", "a")
     assert flow.claim("k") == {}
-    assert "waits for other jobs" in waits_for(flow, behind)
+    assert waits_for(flow, behind)[1:] == [parent]
     run_one(flow, parent)
     claimed = flow.claim("k")
     assert list(claimed) == children[:1]

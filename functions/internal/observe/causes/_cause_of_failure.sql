@@ -1,7 +1,7 @@
--- The cause for a dead letter, without its error. It names retry_job only if that call would succeed, and the job has
--- not been killing workers. The sentence is only the advice, without its full stop.
-create or replace function pgbaton._cause_failed(span pgbaton.span, queue text)
-returns pgbaton.cause
+-- The cause for a dead letter. It names retry_job only if that call would succeed, and the job has not been killing
+-- workers.
+create or replace function pgbaton._cause_of_failure(span pgbaton.span, queue text)
+returns pgbaton.wait_cause
 language plpgsql volatile
 as $$
 declare
@@ -15,22 +15,17 @@ declare
             and exists (select from pgbaton.lost_attempt as a where a.job_id = span.lo and a.attempt = span.attempt)
             then format('It has lost %s leases, so a retry may kill another worker.', pgbaton._lost_leases(span.lo))
     end;
-    v_skip constant text := format('pgbaton.skip_job(%L, %s)', queue, span.lo);
 begin
-    return pgbaton._cause(
+    return pgbaton._wait_cause(
         'failed', span.lo, queue,
-        format('Job %s failed after %s attempt%s', span.lo, span.attempt, case when span.attempt <> 1 then 's' end),
-        case
-            when v_obstacle is null then format('Call pgbaton.retry_job(%L, %s) or %s', queue, span.lo, v_skip)
-            else concat(v_obstacle, ' Call ', v_skip, case when v_successor_id is null then ' to discard it' end)
-        end,
+        format('Job %s failed after %s', span.lo, pgbaton._count_text(span.attempt, 'attempt')),
         concat(
             coalesce(v_obstacle || ' Skip it to discard it.', 'Retry it if the cause is gone, or skip it.'),
             ' Key "' || span.held_key || '" waits for it.'
         ),
         case when v_obstacle is null then pgbaton._cause_action('retry_job', queue, span.lo) else '[]' end
         || pgbaton._cause_action('skip_job', queue, span.lo),
-        since => span.changed_at
+        since => span.changed_at, error => (select r.last_error from pgbaton.job_report as r where r.job_id = span.lo)
     );
 end;
 $$;

@@ -1,34 +1,30 @@
--- The causes of _stuck_jobs that apply to this job itself.
+-- The causes for which this job itself is stuck until an operator acts.
 -- operated_ids: the queues that the caller may operate (null for all), which must include the job's queue.
-create or replace function pgbaton._causes_stuck(job_id bigint, operated_ids integer[])
-returns setof pgbaton.cause
+create or replace function pgbaton._operator_causes(job_id bigint, operated_ids integer[])
+returns setof pgbaton.wait_cause
 language plpgsql volatile
 as $$
 declare
     v_span constant pgbaton.span := pgbaton._live_span(job_id);
     v_queue constant text := (select q.name from pgbaton.queue as q where q.id = v_span.queue_id);
-    v_stop constant text := format('pgbaton.stop_waiting(%L, %s)', v_queue, job_id);
-    v_cause pgbaton.cause;
+    v_payload_error constant text :=
+        'payload|argument|valid|malformed|missing|required|unknown|unsupported|unexpected|must (be|not)|violat'
+        '|pars(e|ing)|decod|deserial|bad.?request|unprocessable|(key|type|value|attribute|index|data|division)error';
+    v_failed pgbaton.wait_cause;
     v_parent record;
-    v_fact text;
+    v_headline text;
 begin
     if v_span.lo is null or v_span.state in ('active', 'cancelling') then
         return;
     end if;
-    if (select c.is_failed from pgbaton._stuck_causes(v_span) as c) then
-        v_cause := pgbaton._cause_failed(v_span, v_queue);
-        v_cause.sentence := format('Job %s has failed. %s.', job_id, v_cause.sentence);
-        return next v_cause;
-        if v_span.held_key is not null and v_cause.actions @> '[{"action": "retry_job"}]' and exists (
-            select from pgbaton.job_report as r
-            where r.job_id = _causes_stuck.job_id and pgbaton._is_payload_error(r.last_error)
-        ) then
-            return next pgbaton._cause(
+    if v_span.state = 'failed' then
+        v_failed := pgbaton._cause_of_failure(v_span, v_queue);
+        return next v_failed;
+        if v_span.held_key is not null and v_failed.action = 'retry_job'
+            and left(v_failed.error, 1000) collate "C" ~* v_payload_error
+        then
+            return next pgbaton._wait_cause(
                 'payload', job_id, v_queue, format('The payload of job %s may be wrong', job_id),
-                format(
-                    'Call pgbaton.retry_with_payload(%L, %s, …) if its payload is wrong; it keeps its place in the '
-                    'key.', v_queue, job_id
-                ),
                 'If so, retry it with a corrected one; it keeps its place in the key.',
                 pgbaton._cause_action('retry_with_payload', v_queue, job_id, '{"payload": null}')
             );
@@ -46,26 +42,22 @@ begin
             ) = 'blocked' and (pgbaton._live_span(b.blocker_id)).lo is null
         )
         limit 1;
-        v_fact := case
+        v_headline := case
             when v_parent.is_foreign
                 then format('Job %s waits for job %s, which you may not operate', job_id, v_parent.id)
             when not v_parent.is_foreign
                 then format('Job %s waits for job %s, which will never complete', job_id, v_parent.id)
             when pgbaton._is_on_cycle(job_id) then format('Job %s is in a dependency cycle', job_id)
         end;
-        if v_fact is not null then
-            return next pgbaton._cause(
-                case when v_parent.id is null then 'cycle' else 'dependency' end, job_id, v_queue, v_fact,
-                case
-                    when v_parent.is_foreign then format('%s. %s lets it run regardless.', v_fact, v_stop)
-                    else format('%s. Call %s or cancel it.', v_fact, v_stop)
-                end,
+        if v_headline is not null then
+            return next pgbaton._wait_cause(
+                case when v_parent.id is null then 'cycle' else 'dependency' end, job_id, v_queue, v_headline,
                 'Let it run regardless, or cancel it.',
                 pgbaton._cause_action('stop_waiting', v_queue, job_id) || pgbaton._cause_cancel(job_id),
                 blocker_id => v_parent.id
             );
         end if;
     end if;
-    return query select c.* from pgbaton._causes_paused(job_id, v_span, v_queue) as c;
+    return query select c.* from pgbaton._pause_causes(job_id, v_span, v_queue) as c;
 end;
 $$;
