@@ -38,8 +38,8 @@ set jit = off
 as $$
 begin
     select w.channel, w.wait into channel, wait
-    from pgbaton._begin_wait(
-        worker_id, queues, job_types, null, pgbaton._normalize_tags(tags), max_wait, take_turns
+    from pgbaton._wait_for_work(
+        worker_id, row(queues, null, job_types, null, pgbaton._normalize_tags(tags)), max_wait, take_turns
     ) as w;
 end;
 $$;

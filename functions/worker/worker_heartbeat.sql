@@ -27,7 +27,7 @@ begin
             hint = 'Pass how many jobs the worker can run at once, or null.';
     end if;
     if subscriptions is not null then
-        perform pgbaton._subscription_filter(subscriptions);  -- checks them
+        perform pgbaton._parse_subscriptions(subscriptions, '{}');  -- checks them
     end if;
     insert into pgbaton.worker as w (worker_id, capacity, tags, started_at, heartbeat_at, queue_ids, subscriptions)
     values (worker_id, capacity, pgbaton._normalize_tags(tags), v_now, v_now, coalesce(v_allowed, '{}'), subscriptions)

@@ -71,7 +71,7 @@ PATHS_OF_A_WORKER = (
     "id lease_lost",
     "granted ahead",
     "unstarted ok",
-    "_claim_or_wait",
+    "_claim_or_sleep",
     "_complete_by_tokens",
     "_complete_fifo",
     "_lease_successors",  # only a hand-over calls it

@@ -219,7 +219,7 @@ FAST_PATHS = [
     ("_complete_whole_spans", None, "select pgbaton.complete_jobs(%(ids)s::bigint[], %(token)s)"),
     ("_complete_by_tokens", None, f"select pgbaton.report_and_claim({REPORT})"),
     ("_complete_by_tokens", "k", f"select pgbaton.report_and_claim({REPORT})"),
-    ("_hand_over", "k", f"select pgbaton.report_and_claim('[]', 'w', {REPORT})"),
+    ("_hand_over_keys", "k", f"select pgbaton.report_and_claim('[]', 'w', {REPORT})"),
 ]
 
 
@@ -266,7 +266,8 @@ def test_fast_paths_serve_unrestricted_roles_and_refuse_restricted_ones(roles, o
             called = set(calls_of(sessions[free]) - earlier)
         assert admin.execute(states).fetchall() != before, path
         assert path in called
-        assert not called & {"_add_job", "_claim_spans", "_detach_jobs", "_report_outcomes"}, path
+        general = {"_add_job", "_pick_and_lease", "_detach_jobs", "_report_outcomes"}
+        assert not called & general, path
         admin.execute("select count(*) from pgbaton.claim_job_batch('rest', batch_size => 100)")
 
 

@@ -38,8 +38,9 @@ begin
             return null;
         end if;
     end if;
-    v_shared := pgbaton._yield_to_idle_workers(
-        sleeper.worker_id, v_queue_ids, sleeper.job_types, sleeper.types_by_queue, sleeper.tags, batch_size
+    v_shared := pgbaton._yield_to_sleepers(
+        sleeper.worker_id, v_queue_ids, row(null, null, sleeper.job_types, sleeper.types_by_queue, sleeper.tags),
+        batch_size
     );
     if v_shared.yielded is not null or v_shared.wanted is not null then
         return null;

@@ -1,4 +1,4 @@
--- Of the lanes from _lane_starts, the first max_lanes (null: all) that have a claimable job, by priority and then head.
+-- Of the lanes from _scan_starts, the first max_lanes (null: all) that have a claimable job, by priority and then head.
 -- A lane's head is its first claimable position. Locks nothing.
 create or replace function pgbaton._lane_heads(lanes pgbaton.lanes, max_lanes integer)
 returns pgbaton.lanes

@@ -1,4 +1,4 @@
--- Leases the jobs of standard queues that _pick_batch returned as plain_last_ids, mergeable_ids, cut_span and
+-- Leases the jobs of standard queues that _pick_jobs returned as plain_last_ids, mergeable_ids, cut_span and
 -- cut_spans, and returns the rows that it inserted into leased_span. Consecutive jobs of mergeable_ids are merged into
 -- one span if they have the same lane and day, so that individually enqueued jobs are cheap to complete. A null lease
 -- means that of each job's queue.

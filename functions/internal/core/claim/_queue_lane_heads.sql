@@ -6,8 +6,8 @@ language plpgsql volatile
 as $$
 declare
     v_event_floor constant bigint := pgbaton._event_floor();
-    v_lanes pgbaton.lanes := pgbaton._lane_starts(
-        array[queue_id], case policy when 'standard' then array[queue_id] end, null, '{}', v_event_floor
+    v_lanes pgbaton.lanes := pgbaton._scan_starts(
+        array[queue_id], case policy when 'standard' then array[queue_id] end, v_event_floor
     );
 begin
     if pgbaton._has_tenant_lanes(v_lanes.lane_ids) then

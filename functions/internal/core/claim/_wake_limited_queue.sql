@@ -2,7 +2,7 @@
 -- which its rate refills; if at is null, workers are notified only if the limits allow a start now. max_sleepers and
 -- jobs are passed to _wake_lanes.
 -- are_freed: jobs is the number of places that the caller has freed. Nobody is woken if no job has waited for them. A
--- worker that later finds the queue full polls until this transaction ends; see _check_for_work.
+-- worker that later finds the queue full polls until this transaction ends; see _look_for_work.
 create or replace function pgbaton._wake_limited_queue(
     queue_id integer, policy pgbaton.queue_policy, at timestamptz, max_sleepers bigint, jobs bigint,
     are_freed boolean default false
@@ -13,8 +13,8 @@ as $$
 declare
     v_lanes pgbaton.lanes;
 begin
-    v_lanes := pgbaton._lane_starts(
-        array[queue_id], case policy when 'standard' then array[queue_id] end, null, '{}', pgbaton._event_floor()
+    v_lanes := pgbaton._scan_starts(
+        array[queue_id], case policy when 'standard' then array[queue_id] end, pgbaton._event_floor()
     );
     if not pgbaton._has_tenant_lanes(v_lanes.lane_ids) then
         v_lanes := pgbaton._lane_heads(v_lanes, 100);

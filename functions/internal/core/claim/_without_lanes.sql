@@ -1,4 +1,4 @@
--- The result of _lane_starts without these lanes and rings.
+-- The result of _scan_starts without these lanes and rings.
 create or replace function pgbaton._without_lanes(inout lanes pgbaton.lanes, lane_ids integer[])
 language plpgsql immutable
 as $$

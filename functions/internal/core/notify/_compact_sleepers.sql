@@ -7,7 +7,7 @@ as $$
 declare
     v_floor constant bigint := pgbaton._sleeper_floor();
     -- Read before the snapshot of the next statement, which does not see uncommitted registrations. The floor then
-    -- stays 64 ids below what was the newest id before they committed; _check_for_work relies on that.
+    -- stays 64 ids below what was the newest id before they committed; _look_for_work relies on that.
     v_last constant bigint := pg_sequence_last_value('pgbaton.sleeper_id_seq');
     v_first bigint;
     v_count bigint;

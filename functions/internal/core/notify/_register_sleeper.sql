@@ -1,4 +1,4 @@
--- Stores the row from _sleeper_of under a new id, which keeps live rows above the floor. If the worker has no row, or
+-- Stores the row from _own_sleeper under a new id, which keeps live rows above the floor. If the worker has no row, or
 -- it has been locked, woken or deleted since, the registration starts again as unsettled. Never waits for a lock.
 -- Every sixteenth id also triggers compaction and the removal of dead sleepers.
 create or replace function pgbaton._register_sleeper(sleeper pgbaton.sleeper)

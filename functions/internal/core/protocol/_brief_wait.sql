@@ -1,5 +1,5 @@
--- The wait after a hand-over: 50 ms, or until a job of these queues is due. The exact answer of _next_poll would cost a
--- third of the call, and the worker is usually back sooner. Recent maintenance has handled earlier jobs.
+-- The wait after a hand-over: 50 ms, or until a job of these queues is due. The exact answer of _poll_delay would cost
+-- a third of the call, and the worker is usually back sooner. Recent maintenance has handled earlier jobs.
 create or replace function pgbaton._brief_wait(queue_ids integer[], at timestamptz)
 returns interval
 language plpgsql stable

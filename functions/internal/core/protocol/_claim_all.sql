@@ -54,7 +54,7 @@ begin
         spans := pgbaton._lease_spans(v_picked.plain_ids, null, null, sleeper.worker_id, v_token, v_at, lease);
     end if;
     if v_picked.keyed_ids is not null then
-        if v_picked.has_repeated_key then  -- as in _claim_spans, a key with several holders must not start two jobs
+        if v_picked.has_repeated_key then  -- as in _pick_and_lease, a key with several holders must not start two jobs
             perform pgbaton._park_spans(v_picked.keyed_ids);
         end if;
         spans := spans || pgbaton._lease_in_place(v_picked.keyed_ids, sleeper.worker_id, v_token, v_at, lease, null);

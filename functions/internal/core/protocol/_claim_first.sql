@@ -1,6 +1,6 @@
 -- The fast path that claims one job of a standard queue without limits and with one matching lane. Call it only if no
 -- maintenance is due and _event_floor is null. Returns no job if it does not apply or the job cannot be delivered; the
--- caller then uses _claim_spans.
+-- caller then uses _pick_and_lease.
 create or replace function pgbaton._claim_first(
     worker_id text, queue text, queue_id integer, queue_lease interval, max_attempts integer, job_types text[],
     tags text[], lease interval

@@ -24,8 +24,8 @@ begin
     if pgbaton._next_due_time(v_queue_ids, at) is not null then
         return null;
     end if;
-    v_work := pgbaton._lanes_with_work(
-        v_queue_ids, v_plain_ids, sleeper.job_types, sleeper.types_by_queue, sleeper.tags
+    v_work := pgbaton._ready_lanes(
+        v_queue_ids, v_plain_ids, row(null, null, sleeper.job_types, sleeper.types_by_queue, sleeper.tags)
     );
     if v_work.has_joint_turns is null then
         return coalesce((v_work.lanes).lane_ids, '{}');

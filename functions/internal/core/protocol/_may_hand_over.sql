@@ -1,6 +1,6 @@
--- Whether _hand_over is worth trying for these unchecked arguments of report_and_claim. The first reported job must
--- hold a FIFO key, and the worker must ask for more jobs than it reports: otherwise its last claim was full, and other
--- jobs are probably claimable.
+-- Whether _hand_over_keys is worth trying for these unchecked arguments of report_and_claim. The first reported job
+-- must hold a FIFO key, and the worker must ask for more jobs than it reports: otherwise its last claim was full, and
+-- other jobs are probably claimable.
 -- Maintenance must follow the completions, so a hand-over cannot run it. If it is due, it must have nothing to do.
 -- is_idle: the worker expects few jobs, so its key most likely ends here.
 -- Call this under READ COMMITTED, before the call writes.

@@ -1,4 +1,4 @@
--- Stores the sleeper row from _check_for_work, and returns how long the worker may sleep.
+-- Stores the sleeper row from _look_for_work, and returns how long the worker may sleep.
 -- wait: the time from at until its next claim is useful. limited_ids: from _claimable_queues.
 -- may_be_missed and has_dry_key: from _missed_commits.
 create or replace function pgbaton._register_wait(

@@ -1,4 +1,4 @@
--- _lane_starts for the given lanes.
+-- _scan_starts for the given lanes.
 create or replace function pgbaton._starts_of_lanes(lanes pgbaton.lane[], plain_ids integer[], unsettled_from bigint)
 returns pgbaton.lanes
 language plpgsql volatile

@@ -1,5 +1,5 @@
 -- These lanes, with each ring replaced by its lanes that have a turn or a joint turn. Null if there are more than most
--- turns of a kind. has_joint_turns: from _lanes_with_work. own_ids: the lanes with a turn of their own.
+-- turns of a kind. has_joint_turns: from _ready_lanes. own_ids: the lanes with a turn of their own.
 create or replace function pgbaton._lanes_in_turn(
     lane_ids integer[], has_joint_turns boolean, most integer, out ids integer[], out own_ids integer[]
 )

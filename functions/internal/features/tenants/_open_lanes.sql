@@ -1,4 +1,4 @@
--- Adds to the result of _lane_starts, for each ring, the lanes of its first max_lanes turns (null: all) that have a
+-- Adds to the result of _scan_starts, for each ring, the lanes of its first max_lanes turns (null: all) that have a
 -- claimable job, and as many from joint turns. tags: those that the worker requires. with_held: also if the tenant is
 -- paused or at a limit.
 create or replace function pgbaton._open_lanes(

@@ -1,4 +1,4 @@
--- What _lane_starts and _lane_heads return, for one lane of a tenant. unsettled_from: the result of _event_floor. Must
+-- What _scan_starts and _lane_heads return, for one lane of a tenant. unsettled_from: the result of _event_floor. Must
 -- stay inlinable.
 create or replace function pgbaton._tenant_lane_head(lane_id integer, unsettled_from bigint)
 returns table (watermark bigint, start bigint, head bigint)

@@ -15,7 +15,9 @@ declare
     v_plain_ids constant integer[] := case when queue.policy = 'standard' then array[queue.id] end;
     v_lanes pgbaton.lanes := case
         when lanes is null
-            then pgbaton._lane_starts(array[queue.id], v_plain_ids, job_types, tags, pgbaton._event_floor())
+            then pgbaton._scan_starts(
+                array[queue.id], v_plain_ids, pgbaton._event_floor(), row(null, null, job_types, null, tags)
+            )
         else pgbaton._starts_of_lanes(lanes, v_plain_ids, pgbaton._event_floor())
     end;
     v_now timestamptz := pgbaton._now();

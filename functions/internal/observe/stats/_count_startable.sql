@@ -25,7 +25,7 @@ begin
         );
     end if;
     v_due := pgbaton._due_jobs_by_tenant(queue.id, most, v_has_key_rate, v_now);
-    v_lanes := pgbaton._lane_starts(array[queue.id], null, null, '{}', v_event_floor);
+    v_lanes := pgbaton._scan_starts(array[queue.id], null, v_event_floor);
     select coalesce((v_due -> '')::bigint, 0) + coalesce(sum(c.jobs), 0) into v_jobs
     from (
         select s.jobs from unnest(v_lanes.lane_ids, v_lanes.starts) as l (id, start)

@@ -12,7 +12,7 @@ REPORT = """
         lane_ids => %s::integer[]
     ) where kind in ('claimed', 'next')
 """
-READINGS = "select coalesce(pg_stat_get_xact_function_calls('pgbaton._check_for_work'::regproc), 0)"
+READINGS = "select coalesce(pg_stat_get_xact_function_calls('pgbaton._look_for_work'::regproc), 0)"
 
 
 def report(session, jobs, lanes=(), worker="w", filter_id=1, outcomes=()):

@@ -1,8 +1,7 @@
--- _claim_and_poll with up to wanted further jobs that may wait in the worker; batch_size may be 0.
-create or replace function pgbaton._claim_ahead(
-    worker_id text, queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
-    lease interval, wanted integer, out spans pgbaton.span[], out jobs bigint, out wait interval, out is_busy boolean,
-    out is_blocked boolean
+-- _claim_batch with up to wanted further jobs that may wait in the worker; batch_size may be 0.
+create or replace function pgbaton._claim_and_prefetch(
+    worker_id text, filter pgbaton.worker_filter, batch_size integer, lease interval, wanted integer,
+    out spans pgbaton.span[], out jobs bigint, out wait interval, out is_busy boolean, out is_blocked boolean
 )
 language plpgsql volatile
 as $$
@@ -12,17 +11,15 @@ declare
     v_fit integer;
     v_is_second_try boolean := false;
 begin
-    if queues is distinct from '{}' and pgbaton._is_read_committed() then
-        v_limit := pgbaton._prefetch_allowance(queues, job_types, types_by_queue, tags, batch_size, wanted);
+    if filter.queue_names is distinct from '{}' and pgbaton._is_read_committed() then
+        v_limit := pgbaton._prefetch_limit(filter, batch_size, wanted);
         v_ahead := v_limit.jobs;
     end if;
     while v_ahead > 0 loop
         begin
             v_fit := 0;
             select * into spans, jobs, wait, is_busy, is_blocked
-            from pgbaton._claim_and_poll(
-                worker_id, queues, job_types, types_by_queue, tags, batch_size + v_ahead, lease, 1
-            );
+            from pgbaton._claim_batch(worker_id, filter, batch_size + v_ahead, lease, 1);
             v_fit := pgbaton._prefetchable_jobs(spans, batch_size, v_limit.queue_ids);
             if v_fit is null then
                 return;
@@ -39,7 +36,7 @@ begin
         wait := '0';
     else
         select * into spans, jobs, wait, is_busy, is_blocked
-        from pgbaton._claim_and_poll(worker_id, queues, job_types, types_by_queue, tags, batch_size, lease, 1);
+        from pgbaton._claim_batch(worker_id, filter, batch_size, lease, 1);
     end if;
 end;
 $$;

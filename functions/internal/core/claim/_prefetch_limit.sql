@@ -2,14 +2,13 @@
 -- other workers find work, and none if that is less than both wanted and ten.
 -- queue_ids: the queues whose jobs may wait in a worker. They have no limits, which a waiting job would use up, no
 -- policy that counts states, and at least 3 attempts.
-create or replace function pgbaton._prefetch_allowance(
-    queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer, wanted integer,
-    out jobs integer, out queue_ids integer[]
+create or replace function pgbaton._prefetch_limit(
+    filter pgbaton.worker_filter, batch_size integer, wanted integer, out jobs integer, out queue_ids integer[]
 )
 language plpgsql volatile
 as $$
 declare
-    v_queues constant record := pgbaton._queues_to_claim(queues);
+    v_queues constant record := pgbaton._queues_to_claim(filter.queue_names);
     v_enough constant integer := batch_size + 3 * wanted;
     v_lanes pgbaton.lanes;
     v_turns bigint := 0;
@@ -22,23 +21,23 @@ begin
     if queue_ids is null then
         return;
     end if;
-    v_lanes := pgbaton._lane_starts(
-        queue_ids, v_queues.plain_ids, job_types, tags, pgbaton._event_floor(), types_by_queue
-    );
+    v_lanes := pgbaton._scan_starts(queue_ids, v_queues.plain_ids, pgbaton._event_floor(), filter);
     if pgbaton._has_tenant_lanes(v_lanes.lane_ids) then
         -- An estimate: the jobs of the first eight turns of a ring, and one for each further turn or joint turn.
         select count(*) into v_turns from (
             select from unnest(v_lanes.lane_ids) as r (id)
-            cross join lateral (select from pgbaton._ring_turns(r.id, tags) offset 8 limit v_enough) as t
+            cross join lateral (select from pgbaton._ring_turns(r.id, filter.tags) offset 8 limit v_enough) as t
             where pgbaton._is_tenant_lane(r.id)
             union all
             select from pgbaton._ring_groups(v_lanes.lane_ids) as g
             cross join lateral (
-                select from pgbaton._next_turns(g.queue_id, g.priority, g.ring_ids, '{}', tags, '{}', 0, 8 + v_enough)
+                select from pgbaton._next_turns(
+                    g.queue_id, g.priority, g.ring_ids, '{}', filter.tags, '{}', 0, 8 + v_enough
+                )
                 offset 8
             ) as t
         ) as further;
-        v_lanes := pgbaton._open_lanes(v_lanes, tags, 8);
+        v_lanes := pgbaton._open_lanes(v_lanes, filter.tags, 8);
     end if;
     select least(wanted, (coalesce(sum(c.size), 0) + v_turns - batch_size) / 3) into jobs
     from (

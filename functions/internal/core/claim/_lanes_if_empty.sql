@@ -1,9 +1,7 @@
 -- The lanes of these queues that match a filter, or null if one of them has a claimable job, locked or not.
 -- Also null if a queue has a ring, since the jobs of tenants start only in turns.
--- It costs half as much as _has_work, because it ignores cohorts and the order of lanes.
-create or replace function pgbaton._empty_lanes(
-    queue_ids integer[], job_types text[], types_by_queue jsonb, tags text[]
-)
+-- It costs half as much as _has_ready_job, because it ignores cohorts and the order of lanes.
+create or replace function pgbaton._lanes_if_empty(queue_ids integer[], filter pgbaton.worker_filter)
 returns integer[]
 language plpgsql volatile
 as $$
@@ -13,8 +11,8 @@ declare
     v_lane_ids integer[];
     v_lanes pgbaton.lanes;
 begin
-    if pgbaton._is_long_filter(job_types, types_by_queue) then
-        v_lanes := pgbaton._lane_starts(queue_ids, null, job_types, tags, v_event_floor, types_by_queue);
+    if pgbaton._is_long_filter(filter.job_types, filter.types_by_queue) then
+        v_lanes := pgbaton._scan_starts(queue_ids, null, v_event_floor, filter);
         perform from pgbaton.lane as l
         where l.queue_id = any (queue_ids) and l.tenant = '' and pgbaton._is_tenant_lane(l.id) is true
         union all
@@ -32,7 +30,9 @@ begin
         left join lateral pgbaton._newest_watermark('lane', l.id) as w on true
         where l.queue_id = any (queue_ids) and l.tenant = '' and (
             pgbaton._is_tenant_lane(l.id)
-            or pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _empty_lanes.tags)
+            or pgbaton._lane_matches(
+                l.queue_id, l.job_type, l.tags, filter.job_types, filter.types_by_queue, filter.tags
+            )
         )
     loop
         if v_lane.has_work or pgbaton._is_tenant_lane(v_lane.id) then

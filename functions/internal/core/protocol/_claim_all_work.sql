@@ -1,17 +1,16 @@
--- _claim_all for the lanes and rings in which _lanes_with_work has just found work, and with its results. It may take
+-- _claim_all for the lanes and rings in which _ready_lanes has just found work, and with its results. It may take
 -- batch_size jobs. It also deletes needless turns, which would otherwise keep the worker from sleeping.
 -- queue_ids: their queues.
-create or replace function pgbaton._claim_all_found(
-    worker_id text, queue_ids integer[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
-    lease interval, lane_ids integer[], has_joint_turns boolean, out spans pgbaton.span[], out jobs integer,
-    out is_short boolean
+create or replace function pgbaton._claim_all_work(
+    worker_id text, queue_ids integer[], filter pgbaton.worker_filter, batch_size integer, lease interval,
+    lane_ids integer[], has_joint_turns boolean, out spans pgbaton.span[], out jobs integer, out is_short boolean
 )
 language plpgsql volatile
 as $$
 declare
     v_lane_ids integer[];
     v_own_ids integer[];
-    v_filter pgbaton.sleeper;
+    v_sleeper pgbaton.sleeper;
     v_claim record;
 begin
     if has_joint_turns is not null then
@@ -23,13 +22,13 @@ begin
     if v_lane_ids is null then
         return;
     end if;
-    v_filter.worker_id := worker_id;
-    v_filter.job_types := job_types;
-    v_filter.types_by_queue := types_by_queue;
-    v_filter.tags := tags;
+    v_sleeper.worker_id := worker_id;
+    v_sleeper.job_types := filter.job_types;
+    v_sleeper.types_by_queue := filter.types_by_queue;
+    v_sleeper.tags := filter.tags;
     -- Under a queue's limit, the general claim may leave a tenant its turn, which decides who gets the next slot.
     v_claim := pgbaton._claim_all(
-        v_filter, v_lane_ids, case when has_joint_turns is null then queue_ids end, batch_size + 1, lease
+        v_sleeper, v_lane_ids, case when has_joint_turns is null then queue_ids end, batch_size + 1, lease
     );
     if v_claim.jobs is null then
         return;

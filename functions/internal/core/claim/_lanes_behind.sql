@@ -1,11 +1,11 @@
 -- The lanes and rings of a claim that must let the next job of another lane go first: they come after it, and share
 -- with it a limit that batch_size jobs could use up. Null if there are none.
 -- is_queue_limit: the queue's own limits are among those, so that its other tenants come after that job too.
--- place: that job's, from _next_in_line. job_types, types_by_queue and tags: the filter of the claim. waiting: the idle
--- workers with other filters. Under a tenant's limit, the lane that has waited longest for a start comes first.
+-- place: that job's, from _next_in_line. waiting: the idle workers with other filters than the claim's. Under a
+-- tenant's limit, the lane that has waited longest for a start comes first.
 -- yielded: the lanes that the claim already leaves alone.
-create or replace function pgbaton._lanes_to_yield(
-    lane pgbaton.lane, place bigint, job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
+create or replace function pgbaton._lanes_behind(
+    lane pgbaton.lane, place bigint, filter pgbaton.worker_filter, batch_size integer,
     waiting pgbaton.sleeper[], yielded integer[], out lane_ids integer[], out is_queue_limit boolean
 )
 language plpgsql volatile
@@ -34,26 +34,26 @@ begin
             where l.queue_id = lane.queue_id and l.tenant = lane.tenant and case
                 when l.priority > lane.priority or l.priority = lane.priority and l.id = any (v_ahead_ids) then false
                 when pgbaton._lane_matches(
-                    l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _lanes_to_yield.tags
+                    l.queue_id, l.job_type, l.tags, filter.job_types, filter.types_by_queue, filter.tags
                 ) then pgbaton._has_head(l.id, v_event_floor)
             end;
             -- A job that waits for another of its tenant is not next in its queue. Otherwise workers could yield to
             -- each other.
             if is_queue_limit then
-                is_queue_limit := not pgbaton._is_preceded(lane, v_ahead_ids, job_types, types_by_queue, tags, waiting);
+                is_queue_limit := not pgbaton._is_behind_in_tenant(lane, v_ahead_ids, filter, waiting);
             end if;
         end if;
     end if;
     if is_queue_limit then
-        v_own := pgbaton._lane_starts(array[lane.queue_id], null, job_types, tags, null, types_by_queue);
+        v_own := pgbaton._scan_starts(array[lane.queue_id], null, null, filter);
         yielded := yielded || lane_ids;
         -- The turn of a lane that the claim leaves alone does not put its ring ahead, since a later one is served.
         select lane_ids || array_agg(l.id) into lane_ids
         from unnest(v_own.lane_ids, v_own.priorities) as l (id, priority)
         cross join lateral (
-            select bool_and(n.place > _lanes_to_yield.place or (n.lane_id = any (yielded)) is true) as is_behind
+            select bool_and(n.place > _lanes_behind.place or (n.lane_id = any (yielded)) is true) as is_behind
             from pgbaton._next_in_line(
-                l.id, _lanes_to_yield.tags, case when yielded is null then 1 else 8 end, v_event_floor, v_now
+                l.id, filter.tags, case when yielded is null then 1 else 8 end, v_event_floor, v_now
             ) as n
             having count(*) > 0
         ) as r

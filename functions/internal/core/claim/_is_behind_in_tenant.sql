@@ -1,8 +1,7 @@
 -- Whether the waiting workers that take a lane would leave its tenant's next start to the worker of this filter or to
 -- another waiting one. ahead_ids: the lanes of the tenant that have waited longer for a start.
-create or replace function pgbaton._is_preceded(
-    lane pgbaton.lane, ahead_ids integer[], job_types text[], types_by_queue jsonb, tags text[],
-    waiting pgbaton.sleeper[]
+create or replace function pgbaton._is_behind_in_tenant(
+    lane pgbaton.lane, ahead_ids integer[], filter pgbaton.worker_filter, waiting pgbaton.sleeper[]
 )
 returns boolean
 language plpgsql stable
@@ -23,7 +22,7 @@ begin
         where l.id = any (ahead_ids) and (l.priority = lane.priority) is true and case
             when w.has_same_worker then false
             when w.is_awaited or pgbaton._lane_matches(
-                l.queue_id, l.job_type, l.tags, _is_preceded.job_types, _is_preceded.types_by_queue, _is_preceded.tags
+                l.queue_id, l.job_type, l.tags, filter.job_types, filter.types_by_queue, filter.tags
             ) then pgbaton._has_head(l.id, v_event_floor)
         end
     );

@@ -1,10 +1,10 @@
--- Applies the options except and max_wait of subscriptions to the result of _subscription_filter. Returns its
+-- Applies the options except and max_wait of subscriptions to the filter from _parse_subscriptions. Returns its
 -- types_by_queue without the job types that must not be claimed now, and how soon to look again (null: no need), since
 -- types that are left out send no notification.
 -- is_claim: also leaves out lists that have no job yet, because the claim's maintenance may make one claimable. An idle
 -- worker keeps them, so that their first job wakes it.
-create or replace function pgbaton._narrow_filter(
-    subscriptions jsonb, queues text[], tags text[], is_claim boolean, inout types_by_queue jsonb, out wait interval
+create or replace function pgbaton._apply_options(
+    subscriptions jsonb, filter pgbaton.worker_filter, is_claim boolean, out types_by_queue jsonb, out wait interval
 )
 language plpgsql volatile
 as $$
@@ -24,7 +24,8 @@ declare
     v_lists integer;
     v_members text[];  -- of a JSON object; adding each to types_by_queue would copy it for each queue
 begin
-    if queues is null then
+    types_by_queue := filter.types_by_queue;
+    if filter.queue_names is null then
         v_shared := jsonb_path_query_array(subscriptions, '$[*] ? (!exists (@.queue ? (@ != null)))');
     end if;
     for v_group in
@@ -38,7 +39,7 @@ begin
         cross join lateral (
             select n as queue from pgbaton.queue as n where n.name = g.name and not n.is_paused offset 0
         ) as q
-        where queues is null or g.name = any (queues)
+        where filter.queue_names is null or g.name = any (filter.queue_names)
     loop
         v_queue := v_group.queue;
         v_all_types := array(
@@ -49,7 +50,7 @@ begin
             select coalesce(jsonb_object_agg(t.job_type, t.ids), '{}') into v_lane_ids
             from (
                 select l.job_type, jsonb_agg(l.id) as ids
-                from unnest(pgbaton._filter_lanes(array[v_queue.id], null, null, _narrow_filter.tags)) as l
+                from unnest(pgbaton._filter_lanes(array[v_queue.id], null, null, filter.tags)) as l
                 group by l.job_type
             ) as t;
         end if;
@@ -72,17 +73,17 @@ begin
                     )));
                 end if;
                 v_wait := pgbaton._list_wait(
-                    v_queue, v_types, tags, v_entry.min_jobs, coalesce(v_entry.jobs_per_key, 1), v_entry.max_wait,
-                    v_lanes
+                    v_queue, v_types, filter.tags, v_entry.min_jobs, coalesce(v_entry.jobs_per_key, 1),
+                    v_entry.max_wait, v_lanes
                 );
                 -- Workers that wake together must not divide one list. Count again under the lock; without it,
                 -- another claim is taking a list, so there must be a second one.
                 if is_claim and v_wait = '0' then
                     v_lists := case when pg_try_advisory_xact_lock(
-                        pgbaton._advisory_class('list claim'), hashtext(row(v_queue.id, v_types, tags)::text)
+                        pgbaton._advisory_class('list claim'), hashtext(row(v_queue.id, v_types, filter.tags)::text)
                     ) then 1 else 2 end;
                     v_wait := pgbaton._list_wait(
-                        v_queue, v_types, tags, v_lists * v_entry.min_jobs, coalesce(v_entry.jobs_per_key, 1),
+                        v_queue, v_types, filter.tags, v_lists * v_entry.min_jobs, coalesce(v_entry.jobs_per_key, 1),
                         v_entry.max_wait, v_lanes
                     );
                 end if;

@@ -1,12 +1,11 @@
 -- Locks the next batch_size claimable jobs that match a filter, through _pick_from_one_lane if that applies. The
 -- results are those of _pick_from_lanes, except that jobs is null if every queue is at its limits.
 -- If a ring matches, this is one round of _pick_next_round, which explains passed, cut_spans and turns.
--- yielded: the lanes and rings to leave alone, from _yield_to_idle_workers.
--- lanes: those of queue_ids that have work, if the caller has read them.
-create or replace function pgbaton._pick_batch(
-    worker_id text, queue_ids integer[], plain_ids integer[], limited_ids integer[], job_types text[],
-    types_by_queue jsonb, tags text[], batch_size integer, inout passed integer[] default null,
-    yielded integer[] default null, lanes pgbaton.lanes default null,
+-- yielded: the lanes and rings to leave alone, from _yield_to_sleepers.
+-- lanes: those of these queues that have work, if the caller has read them.
+create or replace function pgbaton._pick_jobs(
+    worker_id text, queues pgbaton.queue_set, filter pgbaton.worker_filter, batch_size integer,
+    inout passed integer[], yielded integer[], lanes pgbaton.lanes,
     out plain_last_ids bigint[], out mergeable_ids bigint[], out cut_span pgbaton.span, out keyed_first_ids bigint[],
     out jobs bigint, out has_repeated_key boolean, out permits pgbaton.permit[], out cut_spans pgbaton.span[],
     out turns pgbaton.taken_turn[]
@@ -22,20 +21,21 @@ declare
     v_picked record;
     v_turns record;
 begin
-    if limited_ids is not null then
-        v_open := pgbaton._queues_with_capacity(queue_ids, limited_ids, batch_size + 1);
+    if queues.limited_ids is not null then
+        v_open := pgbaton._queues_with_capacity(queues.ids, queues.limited_ids, batch_size + 1);
         if v_open.open_ids = '{}' then
             passed := null;
             return;
-        elsif v_open.open_ids <> queue_ids then
-            queue_ids := v_open.open_ids;
+        elsif v_open.open_ids <> queues.ids then
+            queues.ids := v_open.open_ids;
             v_lanes := null;
         end if;
         v_free := v_open.free;
-    elsif cardinality(queue_ids) = 1 and queue_ids[1] = plain_ids[1] and batch_size <= 64  -- the size of a span
-        and types_by_queue is null and v_event_floor is null and passed is null and lanes.lane_ids is null
+    elsif cardinality(queues.ids) = 1 and queues.ids[1] = queues.plain_ids[1]
+        and batch_size <= 64  -- the size of a span
+        and filter.types_by_queue is null and v_event_floor is null and passed is null and lanes.lane_ids is null
     then
-        v_found := pgbaton._pick_from_one_lane(queue_ids[1], job_types, tags, batch_size);
+        v_found := pgbaton._pick_from_one_lane(queues.ids[1], filter.job_types, filter.tags, batch_size);
         cut_span := v_found.cut;
         if cut_span.lo is not null then
             jobs := batch_size;
@@ -48,14 +48,14 @@ begin
         end if;
     end if;
     if v_lanes.lane_ids is null then
-        v_lanes := pgbaton._lane_starts(queue_ids, plain_ids, job_types, tags, v_event_floor, types_by_queue);
+        v_lanes := pgbaton._scan_starts(queues.ids, queues.plain_ids, v_event_floor, filter);
     end if;
     if yielded is not null then
         v_lanes := pgbaton._without_lanes(v_lanes, yielded);
     end if;
     if pgbaton._has_tenant_lanes(v_lanes.lane_ids) or passed is not null then
         v_turns := pgbaton._pick_next_round(
-            v_lanes, limited_ids, batch_size, v_free, worker_id, tags, coalesce(passed, yielded)
+            v_lanes, queues.limited_ids, batch_size, v_free, worker_id, filter.tags, coalesce(passed, yielded)
         );
         select
             v_turns.passed, v_turns.plain_last_ids, v_turns.mergeable_ids, v_turns.cut_spans, v_turns.keyed_first_ids,
@@ -64,7 +64,7 @@ begin
         return;
     end if;
     v_picked := pgbaton._pick_from_lanes(
-        v_lanes, limited_ids, batch_size, v_free, worker_id, is_sparse => lanes.lane_ids is not null
+        v_lanes, queues.limited_ids, batch_size, v_free, worker_id, is_sparse => lanes.lane_ids is not null
     );
     plain_last_ids := v_picked.plain_last_ids;
     mergeable_ids := v_picked.mergeable_ids;

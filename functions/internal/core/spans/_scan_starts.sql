@@ -1,22 +1,23 @@
 -- The lanes of these queues that match a filter, each with the position where its scan starts: its watermark, or a
 -- lower rewind. Reads no spans, so heads stays null. The lanes of tenants are represented by their rings.
 -- plain_ids: the standard queues among queue_ids, sorted. unsettled_from: the result of _event_floor.
-create or replace function pgbaton._lane_starts(
-    queue_ids integer[], plain_ids integer[], job_types text[], tags text[], unsettled_from bigint,
-    types_by_queue jsonb default null
+-- filter: null for all jobs. Its queue_names are ignored.
+create or replace function pgbaton._scan_starts(
+    queue_ids integer[], plain_ids integer[], unsettled_from bigint, filter pgbaton.worker_filter default null
 )
 returns pgbaton.lanes
 language plpgsql volatile
 as $$
 declare
+    v_tags constant text[] := coalesce(filter.tags, '{}');
     v_ring_tags constant text[] := case
-        when tags = '{}' then tags else array_remove(tags, 'tenant:' || pgbaton._tenant_of(tags))
+        when v_tags = '{}' then v_tags else array_remove(v_tags, 'tenant:' || pgbaton._tenant_of(v_tags))
     end;
     v_lanes pgbaton.lanes;
 begin
-    if pgbaton._is_long_filter(job_types, types_by_queue) then
+    if pgbaton._is_long_filter(filter.job_types, filter.types_by_queue) then
         return pgbaton._starts_of_lanes(
-            pgbaton._filter_lanes(queue_ids, job_types, types_by_queue, tags), plain_ids, unsettled_from
+            pgbaton._filter_lanes(queue_ids, filter.job_types, filter.types_by_queue, v_tags), plain_ids, unsettled_from
         );
     end if;
     -- The same in one statement, which is cheaper for a short filter.
@@ -34,8 +35,8 @@ begin
             end as watermark
         from pgbaton.lane as l
         where l.queue_id = any (queue_ids) and l.tenant = '' and pgbaton._lane_matches(
-            l.queue_id, l.job_type, l.tags, job_types, types_by_queue,
-            case when pgbaton._is_tenant_lane(l.id) then v_ring_tags else _lane_starts.tags end
+            l.queue_id, l.job_type, l.tags, filter.job_types, filter.types_by_queue,
+            case when pgbaton._is_tenant_lane(l.id) then v_ring_tags else v_tags end
         )
         offset 0
     ) as f;

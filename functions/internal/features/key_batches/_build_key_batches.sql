@@ -1,8 +1,8 @@
 -- Extends newly leased FIFO jobs on their first attempt to key batches, and returns the reserved spans. Every job
 -- counts against the rates of its queue and key; a batch takes one slot of max_running. It stays within a tenant,
 -- and there is none if that has a rate.
-create or replace function pgbaton._reserve_key_batches(
-    spans pgbaton.span[], job_types text[], types_by_queue jsonb, tags text[], per_key integer
+create or replace function pgbaton._build_key_batches(
+    spans pgbaton.span[], filter pgbaton.worker_filter, per_key integer
 )
 returns pgbaton.span[]
 language plpgsql volatile
@@ -44,7 +44,7 @@ begin
         v_new := pgbaton._reserve_jobs(v_queue, v_group.holders, array(
             select l.id from pgbaton.lane as l
             where l.queue_id = v_queue.id and l.tenant = v_group.tenant and pgbaton._lane_matches(
-                l.queue_id, l.job_type, l.tags, job_types, types_by_queue, _reserve_key_batches.tags
+                l.queue_id, l.job_type, l.tags, filter.job_types, filter.types_by_queue, filter.tags
             )
         ), per_key, v_total);
         if v_queue.is_limited then

@@ -1,8 +1,7 @@
 -- When the next pause or rate ends that holds back a tenant of these queues at the given time; null if none does by
--- until. open_ids: those of them for which _has_work was false. The other arguments are those of _lane_starts.
-create or replace function pgbaton._next_turn_time(
-    queue_ids integer[], open_ids integer[], job_types text[], tags text[], types_by_queue jsonb, at timestamptz,
-    until timestamptz
+-- until. open_ids: those of them for which _has_ready_job was false.
+create or replace function pgbaton._next_tenant_start(
+    queue_ids integer[], open_ids integer[], filter pgbaton.worker_filter, at timestamptz, until timestamptz
 )
 returns timestamptz
 language plpgsql volatile
@@ -20,13 +19,13 @@ begin
     if open_ids is null then
         return v_deferred;
     end if;
-    v_lanes := pgbaton._lane_starts(open_ids, null, job_types, tags, null, types_by_queue);
+    v_lanes := pgbaton._scan_starts(open_ids, null, null, filter);
     return least(v_deferred, (
         -- The turns that no claim could defer yet.
         select min(c.next_at) from (
             select distinct g.queue_id, l.tenant from pgbaton._ring_groups(v_lanes.lane_ids) as g
             cross join lateral pgbaton._next_turns(
-                g.queue_id, g.priority, g.ring_ids, g.ring_ids, tags, '{}', 0, null
+                g.queue_id, g.priority, g.ring_ids, g.ring_ids, filter.tags, '{}', 0, null
             ) as t
             cross join lateral (select n.tenant from pgbaton.lane as n where n.id = t.lane_id offset 0) as l
         ) as t

@@ -1,9 +1,9 @@
--- Turns (queue, job type) pairs into the filter of _lane_matches. unavailable: queues that do not exist or are not
--- granted. An entry's other options are checked here, and applied by _narrow_filter. Raises 22023.
+-- The filter of a worker with these subscriptions and normalized tags. An entry's options are checked here, and applied
+-- by _apply_options. Raises 22023.
 -- The session remembers its last long list, which is used while its names stand for the same queues. Any role can write
 -- those settings, so a queue-restricted role never reads them; other roles could pass any filter as an argument.
-create or replace function pgbaton._subscription_filter(
-    subscriptions jsonb, out queues text[], out job_types text[], out types_by_queue jsonb, out unavailable text[]
+create or replace function pgbaton._parse_subscriptions(
+    subscriptions jsonb, tags text[], out filter pgbaton.worker_filter
 )
 language plpgsql stable
 as $$
@@ -15,6 +15,7 @@ declare
     v_names text[];
     v_types text[];
 begin
+    filter.tags := tags;
     if subscriptions is null then
         return;
     end if;
@@ -22,12 +23,12 @@ begin
     if v_allowed is null and subscriptions -> 2 is not null then
         v_text := subscriptions::text;
         if v_text = current_setting('pgbaton.filter_source', true) then
-            queues := current_setting('pgbaton.filter_queues')::text[];
-            if array(select q.id from pgbaton.queue as q where q.name = any (queues))::text
+            filter.queue_names := current_setting('pgbaton.filter_queues')::text[];
+            if array(select q.id from pgbaton.queue as q where q.name = any (filter.queue_names))::text
                 = current_setting('pgbaton.filter_ids')
             then
-                job_types := nullif(current_setting('pgbaton.filter_types'), '')::text[];
-                types_by_queue := nullif(current_setting('pgbaton.filter_types_by_queue'), '')::jsonb;
+                filter.job_types := nullif(current_setting('pgbaton.filter_types'), '')::text[];
+                filter.types_by_queue := nullif(current_setting('pgbaton.filter_types_by_queue'), '')::jsonb;
                 return;
             end if;
         end if;
@@ -46,36 +47,36 @@ begin
         v_types := array_append(v_types, v_entry ->> 'job_type');
     end loop;
     if v_allowed is null then
-        select coalesce(array_agg(q.name), '{}'), array_agg(q.id) into queues, v_ids
+        select coalesce(array_agg(q.name), '{}'), array_agg(q.id) into filter.queue_names, v_ids
         from pgbaton.queue as q where q.name = any (v_names);
     else
-        queues := array(
+        filter.queue_names := array(
             select q.name from pgbaton.queue as q
             where q.name = any (v_names) and v_allowed[width_bucket(q.id, v_allowed)] = q.id
         );
     end if;
-    if queues = v_names and v_types = '{null}' then  -- all jobs of one queue
+    if filter.queue_names = v_names and v_types = '{null}' then  -- all jobs of one queue
         return;
     end if;
     -- The comparison of arrays is cheaper than the query only while they are short.
-    if cardinality(queues) > 16 or not queues @> array_remove(v_names, null) then
-        unavailable := nullif(
-            array(select unnest(array_remove(v_names, null)) except select unnest(queues) order by 1), '{}'
+    if cardinality(filter.queue_names) > 16 or not filter.queue_names @> array_remove(v_names, null) then
+        filter.unavailable := nullif(
+            array(select unnest(array_remove(v_names, null)) except select unnest(filter.queue_names) order by 1), '{}'
         );
     end if;
     if array_position(v_names, null) is not null then
-        queues := null;
+        filter.queue_names := null;
     end if;
-    job_types := case when array_position(v_types, null) is null then v_types end;
+    filter.job_types := case when array_position(v_types, null) is null then v_types end;
     -- With one queue, or no job type, the two lists describe the pairs exactly.
     if array_remove(v_names, v_names[1]) <> '{}' and array_remove(v_types, null) <> '{}' then
-        if queues is null then  -- an entry without a queue stands for one of each queue
+        if filter.queue_names is null then  -- an entry without a queue stands for one of each queue
             select v_names || array_agg(q.name), v_types || array_agg(p.job_type) into v_names, v_types
             from unnest(v_names, v_types) as p (queue, job_type)
             cross join pgbaton.queue as q
             where p.queue is null;
         end if;
-        select jsonb_object_agg(q.id, t.types) into types_by_queue
+        select jsonb_object_agg(q.id, t.types) into filter.types_by_queue
         from (
             select p.queue, jsonb_agg(p.job_type) as types from unnest(v_names, v_types) as p (queue, job_type)
             group by p.queue
@@ -83,12 +84,12 @@ begin
         ) as t
         cross join lateral (select n.id from pgbaton.queue as n where n.name = t.queue offset 0) as q;
     end if;
-    if v_text is not null and queues is not null and unavailable is null then
+    if v_text is not null and filter.queue_names is not null and filter.unavailable is null then
         perform
             set_config('pgbaton.filter_source', v_text, false), set_config('pgbaton.filter_ids', v_ids::text, false),
-            set_config('pgbaton.filter_queues', queues::text, false),
-            set_config('pgbaton.filter_types', coalesce(job_types::text, ''), false),
-            set_config('pgbaton.filter_types_by_queue', coalesce(types_by_queue::text, ''), false);
+            set_config('pgbaton.filter_queues', filter.queue_names::text, false),
+            set_config('pgbaton.filter_types', coalesce(filter.job_types::text, ''), false),
+            set_config('pgbaton.filter_types_by_queue', coalesce(filter.types_by_queue::text, ''), false);
     end if;
 end;
 $$;

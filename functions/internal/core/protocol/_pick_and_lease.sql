@@ -8,14 +8,13 @@
 -- - Tenants take turns, so one pass serves only some of them. v_passed then lists the lanes that have nothing more.
 -- - A picked job belongs to a paused key. It is parked, and another is picked instead.
 --
--- queue_ids, plain_ids, limited_ids and queue_lease come from _queues_to_claim. token_base is added to the token:
--- _first_key_batch_token() for a claim with key batches, otherwise 0.
--- lanes: from _check_for_work, if it has just found work in these queues. The claim then repeats neither its
+-- queues: from _queues_to_claim. token_base is added to the token: _first_key_batch_token() for a claim with key
+-- batches, otherwise 0.
+-- lanes: from _look_for_work, if it has just found work in these queues. The claim then repeats neither its
 -- maintenance nor its reading.
-create or replace function pgbaton._claim_spans(
-    worker_id text, queue_ids integer[], plain_ids integer[], limited_ids integer[], queue_lease interval,
-    job_types text[], types_by_queue jsonb, tags text[], batch_size integer, lease interval, token_base bigint,
-    lanes pgbaton.lanes default null
+create or replace function pgbaton._pick_and_lease(
+    worker_id text, queues pgbaton.queue_set, filter pgbaton.worker_filter, batch_size integer, lease interval,
+    token_base bigint, lanes pgbaton.lanes default null
 )
 returns pgbaton.span[]
 language plpgsql volatile
@@ -41,7 +40,7 @@ declare
     v_wanted integer[];
 begin
     -- When a tenant's rate has refilled, all its lanes must be back in their rings before one of them can use it up.
-    if limited_ids is not null and not (v_runs_maintenance or v_is_last_try) then
+    if queues.limited_ids is not null and not (v_runs_maintenance or v_is_last_try) then
         v_runs_maintenance := pgbaton._has_timed_pauses_or_tenant_limits()
             and pgbaton._first_deferred_turn(v_now - interval '0.1 seconds', v_now) is not null;
     end if;
@@ -55,11 +54,9 @@ begin
                 perform pgbaton._process_events();
                 v_may_miss_pauses := pgbaton._has_timed_pauses_or_tenant_limits() and not pgbaton._is_read_committed();
             end if;
-            if limited_ids is not null then
+            if queues.limited_ids is not null then
                 select y.yielded, y.wanted into v_yielded, v_wanted
-                from pgbaton._yield_to_idle_workers(
-                    worker_id, limited_ids, job_types, types_by_queue, tags, batch_size
-                ) as y;
+                from pgbaton._yield_to_sleepers(worker_id, queues.limited_ids, filter, batch_size) as y;
             end if;
         end if;
 
@@ -68,10 +65,7 @@ begin
             batch_size := least(batch_size, pgbaton._solo_limit(worker_id));
             exit when batch_size = 0;
         end if;
-        v_picked := pgbaton._pick_batch(
-            worker_id, queue_ids, plain_ids, limited_ids, job_types, types_by_queue, tags, batch_size, v_passed,
-            v_yielded, lanes
-        );
+        v_picked := pgbaton._pick_jobs(worker_id, queues, filter, batch_size, v_passed, v_yielded, lanes);
         if coalesce(v_picked.jobs, 0) = 0 then
             if v_picked.turns is not null then
                 perform pgbaton._end_turns(v_picked.turns);
@@ -90,18 +84,18 @@ begin
         end if;
 
         -- 3. Lease them. _lease_keyed refuses the jobs of paused keys.
-        v_token := coalesce(v_token, token_base + pgbaton._begin_lease(worker_id, queue_ids, lease));
+        v_token := coalesce(v_token, token_base + pgbaton._begin_lease(worker_id, queues.ids, lease));
         v_at := pgbaton._now();  -- after the pick, hence after the previous job of each key finished
         v_new := pgbaton._lease_spans(
             v_picked.plain_last_ids, v_picked.mergeable_ids, v_picked.cut_span, worker_id, v_token, v_at,
-            coalesce(lease, queue_lease), v_picked.cut_spans
+            coalesce(lease, queues.lease), v_picked.cut_spans
         );
         if cardinality(v_picked.keyed_first_ids) > 0 then
             if v_picked.has_repeated_key then
                 perform pgbaton._park_spans(v_picked.keyed_first_ids);
             end if;
             v_keyed := pgbaton._lease_keyed(
-                v_picked.keyed_first_ids, limited_ids, worker_id, v_token, v_at, coalesce(lease, queue_lease)
+                v_picked.keyed_first_ids, queues.limited_ids, worker_id, v_token, v_at, coalesce(lease, queues.lease)
             );
             v_new := v_new || v_keyed.spans;
             v_full_los := v_full_los || v_keyed.full_los;
@@ -122,7 +116,7 @@ begin
         end if;
         if v_picked.turns is not null or v_picked.passed is not null then
             if v_picked.turns is not null then
-                if limited_ids is not null then
+                if queues.limited_ids is not null then
                     perform pgbaton._record_tenant_starts(v_picked.turns, v_new);
                 end if;
                 perform pgbaton._end_turns(v_picked.turns);
@@ -133,27 +127,27 @@ begin
         else
             exit when v_leased = v_picked.jobs;
             lanes := null;
-            if limited_ids is not null then
-                queue_ids := pgbaton._remaining_queues(queue_ids, limited_ids, v_spans);
+            if queues.limited_ids is not null then
+                queues.ids := pgbaton._remaining_queues(queues.ids, queues.limited_ids, v_spans);
             end if;
         end if;
     end loop;
 
     -- 5. Check what an old snapshot may have hidden, and pass on what is left of the limits.
     if v_spans is not null and (v_may_miss_pauses or pgbaton._has_dependencies_or_limits()) then
-        perform pgbaton._require_limits_seen(v_spans, limited_ids);
+        perform pgbaton._require_limits_seen(v_spans, queues.limited_ids);
         if v_may_miss_pauses then
             perform pgbaton._require_timed_pauses_seen(v_spans);
         end if;
     end if;
-    if v_spans is not null and limited_ids is not null then
+    if v_spans is not null and queues.limited_ids is not null then
         -- Last, so that a claim takes one job of a key.
         perform pgbaton._share_keys(v_spans, v_full_los, v_has_parked);
-        perform pgbaton._wake_for_rate(limited_ids);
+        perform pgbaton._wake_for_rate(queues.limited_ids);
     end if;
     -- Others may have been left asleep while the capacity was offered to this worker, but only if it has jobs here.
     if v_wanted is not null then
-        if v_spans is not null or pgbaton._has_work(queue_ids, plain_ids, job_types, tags, null, types_by_queue) then
+        if v_spans is not null or pgbaton._has_ready_job(queues.ids, queues.plain_ids, filter) then
             perform pgbaton._pass_on_capacity(v_wanted);
         end if;
     end if;

@@ -3,24 +3,24 @@
 -- claimable. is_busy: the wait is short, because a job may become claimable without a notification; otherwise null.
 -- are_empty: the caller has just found that these queues have neither a claimable job nor a turn.
 -- queue_lease: their common lease, if the caller knows it.
-create or replace function pgbaton._next_poll(
-    queue_ids integer[], plain_ids integer[], limited_ids integer[], job_types text[], types_by_queue jsonb,
-    tags text[], worker_id text, at timestamptz, max_wait interval, are_empty boolean default false,
-    queue_lease interval default null, out wait interval, out is_overdue boolean, out is_busy boolean
+create or replace function pgbaton._poll_delay(
+    worker_id text, queues pgbaton.queue_set, filter pgbaton.worker_filter, at timestamptz, max_wait interval,
+    are_empty boolean default false, queue_lease interval default null, out wait interval, out is_overdue boolean,
+    out is_busy boolean
 )
 language plpgsql volatile
 as $$
 declare
     v_cohort constant bigint := case when pgbaton._has_cohorts() then pgbaton._awaited_cohort(worker_id) end;
-    v_open_ids integer[] := queue_ids;
+    v_open_ids integer[] := queues.ids;
     v_next timestamptz;
     v_event_floor bigint;
 begin
     if not are_empty and (v_cohort < 0) is not true then
-        if limited_ids is not null then
-            v_open_ids := (pgbaton._queues_with_capacity(queue_ids, limited_ids)).open_ids;
+        if queues.limited_ids is not null then
+            v_open_ids := (pgbaton._queues_with_capacity(queues.ids, queues.limited_ids)).open_ids;
         end if;
-        if pgbaton._has_work(v_open_ids, plain_ids, job_types, tags, v_cohort, types_by_queue) then
+        if pgbaton._has_ready_job(v_open_ids, queues.plain_ids, filter, v_cohort) then
             wait := '0';
             is_overdue := false;
             return;
@@ -28,22 +28,21 @@ begin
     end if;
     -- A lease taken from now on expires no sooner than this, or notifies idle workers.
     if queue_lease is null then
-        select min(q.lease) into queue_lease from pgbaton.queue as q where q.id = any (queue_ids);
+        select min(q.lease) into queue_lease from pgbaton.queue as q where q.id = any (queues.ids);
     end if;
     wait := least(max_wait, queue_lease);
-    v_next := pgbaton._next_due_time(queue_ids, pgbaton._add_interval(at, wait));
+    v_next := pgbaton._next_due_time(queues.ids, pgbaton._add_interval(at, wait));
     if pgbaton._has_timed_pauses_or_tenant_limits() then
-        v_next := least(v_next, pgbaton._next_turn_time(
-            queue_ids, case when not are_empty then v_open_ids end, job_types, tags, types_by_queue, at,
-            pgbaton._add_interval(at, wait)
+        v_next := least(v_next, pgbaton._next_tenant_start(
+            queues.ids, case when not are_empty then v_open_ids end, filter, at, pgbaton._add_interval(at, wait)
         ));
     end if;
-    if cardinality(v_open_ids) < cardinality(queue_ids) then
+    if cardinality(v_open_ids) < cardinality(queues.ids) then
         v_next := least(v_next, (
             select min(pgbaton._next_start(u.id, at))
-            from (select unnest(queue_ids) except select unnest(v_open_ids) offset 0) as u (id)
+            from (select unnest(queues.ids) except select unnest(v_open_ids) offset 0) as u (id)
             -- Held tenants too: the end of their rate or pause is read only once the queue is open.
-            where (pgbaton._lanes_with_work(array[u.id], plain_ids, job_types, types_by_queue, tags)).ids is not null
+            where (pgbaton._ready_lanes(array[u.id], queues.plain_ids, filter)).ids is not null
         ));
     end if;
     is_overdue := coalesce(v_next <= at, false);
@@ -55,7 +54,7 @@ begin
         if v_event_floor is null then
             return;
         elsif not exists (
-            select from pgbaton.baton_release as r where r.id >= v_event_floor and r.queue_id + 0 = any (queue_ids)
+            select from pgbaton.baton_release as r where r.id >= v_event_floor and r.queue_id + 0 = any (queues.ids)
         ) then
             return;
         end if;

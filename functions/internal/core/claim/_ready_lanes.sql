@@ -1,23 +1,24 @@
--- Reads the lanes and rings that match a filter once, and locks nothing. The arguments are those of _lane_starts.
+-- Reads the lanes and rings that match a filter once, and locks nothing. The arguments are those of _scan_starts.
 -- lanes: those with a claimable job, whatever their limits, and all rings of each group with a turn, since a tenant's
 -- job types are claimed together. ids: their queues. Both are null if there is no work.
 -- has_joint_turns: one of these groups may have a joint turn; null without such groups.
-create or replace function pgbaton._lanes_with_work(
-    queue_ids integer[], plain_ids integer[], job_types text[], types_by_queue jsonb, tags text[],
+create or replace function pgbaton._ready_lanes(
+    queue_ids integer[], plain_ids integer[], filter pgbaton.worker_filter,
     out lanes pgbaton.lanes, out ids integer[], out has_joint_turns boolean
 )
 language plpgsql volatile
 as $$
 declare
     v_event_floor constant bigint := pgbaton._event_floor();
-    v_ring_tags text[] := tags;
+    v_ring_tags text[] := filter.tags;
     v_ring_ids integer[];
     v_row record;
 begin
-    if tags <> '{}' then
-        v_ring_tags := array_remove(tags, 'tenant:' || pgbaton._tenant_of(tags));
+    if filter.tags <> '{}' then
+        v_ring_tags := array_remove(filter.tags, 'tenant:' || pgbaton._tenant_of(filter.tags));
     end if;
-    if v_event_floor is null and (cardinality(job_types) > 128 or pg_column_size(types_by_queue) > 8192) is not true
+    if v_event_floor is null
+        and (cardinality(filter.job_types) > 128 or pg_column_size(filter.types_by_queue) > 8192) is not true
     then
         -- Fast path: one statement that builds no arrays of empty lanes. It searches job_types for each lane, but
         -- types_by_queue only for those with work, so it suits longer filters than _is_long_filter allows.
@@ -28,7 +29,7 @@ begin
                 end, 0) as start
                 from pgbaton.lane as n
                 where n.queue_id = any (queue_ids) and n.tenant = ''
-                    and (job_types is null or n.job_type = any (job_types)) and n.tags @> v_ring_tags
+                    and (filter.job_types is null or n.job_type = any (filter.job_types)) and n.tags @> v_ring_tags
                 offset 0
             ) as l
             where pgbaton._is_tenant_lane(l.id) or case when l.queue_id = any (plain_ids) then (
@@ -43,10 +44,12 @@ begin
                 limit 1
             ) end is not null
         loop
-            continue when not pgbaton._lane_matches(v_row.queue_id, v_row.job_type, '{}', null, types_by_queue, '{}');
+            continue when not pgbaton._lane_matches(
+                v_row.queue_id, v_row.job_type, '{}', null, filter.types_by_queue, '{}'
+            );
             if pgbaton._is_tenant_lane(v_row.id) then
                 v_ring_ids := v_ring_ids || v_row.id;
-            elsif v_row.tags @> tags then
+            elsif v_row.tags @> filter.tags then
                 ids := ids || v_row.queue_id;
                 lanes := row(
                     lanes.lane_ids || v_row.id, lanes.priorities || v_row.priority,
@@ -56,7 +59,7 @@ begin
             end if;
         end loop;
     else
-        lanes := pgbaton._lane_starts(queue_ids, plain_ids, job_types, tags, v_event_floor, types_by_queue);
+        lanes := pgbaton._scan_starts(queue_ids, plain_ids, v_event_floor, filter);
         if pgbaton._has_tenant_lanes(lanes.lane_ids) then
             v_ring_ids := lanes.lane_ids;
         end if;
@@ -79,9 +82,9 @@ begin
                 offset 0
             )
         loop
-            if tags <> '{}' then  -- they may name a tenant
+            if filter.tags <> '{}' then  -- they may name a tenant
                 continue when not exists (select from pgbaton._next_turns(
-                    v_row.queue_id, v_row.priority, v_row.ring_ids, v_row.ring_ids, tags, '{}', 0, 1
+                    v_row.queue_id, v_row.priority, v_row.ring_ids, v_row.ring_ids, filter.tags, '{}', 0, 1
                 ));
             end if;
             has_joint_turns := coalesce(v_row.is_joint, has_joint_turns, false);

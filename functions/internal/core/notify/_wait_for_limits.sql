@@ -1,8 +1,8 @@
 -- Lets a worker that has just claimed fewer jobs than it asked for wait for its limited queues until it calls again.
 -- Steady work elsewhere would otherwise keep it from ever registering, although it has free slots. Its row is that of a
 -- woken worker, so it gets no notification and counts for _offer_time only.
-create or replace function pgbaton._keep_waiting(
-    worker_id text, limited_ids integer[], job_types text[], types_by_queue jsonb, tags text[]
+create or replace function pgbaton._wait_for_limits(
+    worker_id text, limited_ids integer[], filter pgbaton.worker_filter
 )
 returns void
 language plpgsql volatile
@@ -12,8 +12,9 @@ declare
 begin
     if pgbaton._is_read_committed() then
         perform pgbaton._register_sleeper(row(
-            null, worker_id, pgbaton._actor(), pgbaton._channel(worker_id), '{}', job_types, tags, v_now, v_now,
-            null, null, false, false, types_by_queue, limited_ids, v_now + pgbaton._offer_time(), null, null
+            null, worker_id, pgbaton._actor(), pgbaton._channel(worker_id), '{}', filter.job_types, filter.tags, v_now,
+            v_now, null, null, false, false, filter.types_by_queue, limited_ids, v_now + pgbaton._offer_time(), null,
+            null
         )::pgbaton.sleeper);
     end if;
 end;

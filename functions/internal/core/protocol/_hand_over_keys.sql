@@ -2,11 +2,11 @@
 -- FIFO jobs would take exactly their successors. So these go from waiting to active at once, and wake no other worker.
 -- Call it if _may_hand_over. It never waits for a span.
 -- reported: the jobs of outcomes, if all completions were stored; null if nothing was changed.
--- spans, jobs, wait and is_busy: as from _claim_and_poll. If spans is null, the caller still has to claim.
-create or replace function pgbaton._hand_over(
-    outcomes jsonb, completed_ids bigint[], completed_tokens bigint[], worker_id text, queues text[], job_types text[],
-    types_by_queue jsonb, tags text[], lease interval, out reported bigint[],
-    out spans pgbaton.span[], out jobs bigint, out wait interval, out is_busy boolean
+-- spans, jobs, wait and is_busy: as from _claim_batch. If spans is null, the caller still has to claim.
+create or replace function pgbaton._hand_over_keys(
+    outcomes jsonb, completed_ids bigint[], completed_tokens bigint[], worker_id text, filter pgbaton.worker_filter,
+    lease interval, out reported bigint[], out spans pgbaton.span[], out jobs bigint, out wait interval,
+    out is_busy boolean
 )
 language plpgsql volatile
 as $$
@@ -17,11 +17,11 @@ declare
     v_next record;
     v_poll record;
 begin
-    v_queues := pgbaton._queues_to_claim(queues);
+    v_queues := pgbaton._queues_to_claim(filter.queue_names);
     if cardinality(v_queues.limited_ids) >= cardinality(v_queues.ids) then
         return;
     end if;
-    v_lane_ids := pgbaton._empty_lanes(v_queues.ids, job_types, types_by_queue, tags);
+    v_lane_ids := pgbaton._lanes_if_empty(v_queues.ids, filter);
     if v_lane_ids is null then
         return;
     end if;
@@ -59,8 +59,8 @@ begin
         wait := pgbaton._brief_wait(v_queues.ids, pgbaton._now());
         is_busy := true;
     else  -- a slower handler would outlast the brief wait, and its worker would poll for nothing
-        v_poll := pgbaton._next_poll(
-            v_queues.ids, v_queues.plain_ids, v_queues.limited_ids, job_types, types_by_queue, tags, worker_id,
+        v_poll := pgbaton._poll_delay(
+            worker_id, row(v_queues.ids, v_queues.plain_ids, v_queues.limited_ids, v_queues.lease), filter,
             pgbaton._now(), '30 seconds', are_empty => jobs = cardinality(v_completed.spans)
         );
         wait := case when v_poll.is_overdue then '0' else v_poll.wait end;

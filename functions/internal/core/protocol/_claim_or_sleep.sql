@@ -1,23 +1,19 @@
--- _claim_and_poll followed by _begin_wait, for a worker that takes turns, with one reading of its lanes for both. The
+-- _claim_batch followed by _wait_for_work, for a worker that takes turns, with one reading of its lanes for both. The
 -- claim covers only the lanes in which that reading found work. Call it under READ COMMITTED.
 -- is_registered: the worker may sleep for wait without another call. Only a reading that found no work lets it sleep
--- for more than _recheck_time. unavailable: from _subscription_filter.
-create or replace function pgbaton._claim_or_wait(
-    worker_id text, queues text[], job_types text[], types_by_queue jsonb, tags text[], batch_size integer,
-    lease interval, max_wait interval, filter_id bigint default null, unavailable text[] default null,
-    out spans pgbaton.span[], out jobs bigint, out wait interval, out is_busy boolean, out is_blocked boolean,
-    out is_registered boolean
+-- for more than _recheck_time.
+create or replace function pgbaton._claim_or_sleep(
+    worker_id text, filter pgbaton.worker_filter, batch_size integer, lease interval, max_wait interval,
+    filter_id bigint, out spans pgbaton.span[], out jobs bigint, out wait interval, out is_busy boolean,
+    out is_blocked boolean, out is_registered boolean
 )
 language plpgsql volatile
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();
     v_position constant bigint := pg_sequence_last_value('pgbaton.position_seq');
-    v_queues constant record := pgbaton._claimable_queues(queues);
-    v_check record := pgbaton._check_for_work(
-        worker_id, case when queues is not null then queues || unavailable end, v_queues.ids, v_queues.plain_ids,
-        v_queues.lease, job_types, types_by_queue, tags, v_now, max_wait, filter_id is not null
-    );
+    v_queues constant pgbaton.queue_set := pgbaton._claimable_queues(filter.queue_names);
+    v_check record := pgbaton._look_for_work(worker_id, v_queues, filter, v_now, max_wait, filter_id is not null);
     v_sleeper pgbaton.sleeper := v_check.sleeper;
     v_claim record;
 begin
@@ -26,12 +22,11 @@ begin
         is_busy := v_check.is_busy;
     elsif v_check.is_busy then  -- the claim's own maintenance may make a job claimable in any queue
         select * into spans, jobs, wait, is_busy, is_blocked
-        from pgbaton._claim_and_poll(worker_id, queues, job_types, types_by_queue, tags, batch_size, lease, 1);
+        from pgbaton._claim_batch(worker_id, filter, batch_size, lease, 1);
         return;
     elsif v_check.ids is not null then
-        v_claim := pgbaton._claim_from_lanes(
-            worker_id, v_check.ids, v_queues.plain_ids, v_queues.limited_ids, v_queues.lease, job_types,
-            types_by_queue, tags, batch_size, lease, v_check.lanes, v_check.has_joint_turns
+        v_claim := pgbaton._claim_found_work(
+            worker_id, v_queues, filter, batch_size, lease, v_check.ids, v_check.lanes, v_check.has_joint_turns
         );
         spans := v_claim.spans;
         jobs := v_claim.jobs;
