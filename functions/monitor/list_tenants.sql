@@ -88,7 +88,7 @@ begin
             limit v_max_ready
         ) as f
     ) as r
-    cross join lateral pgbaton._tenant_capacity(v_queue.id, n.name, v_now) as c
+    cross join lateral pgbaton._read_capacity(v_queue.id, n.name, v_now, reads_lanes => true) as c
     left join lateral pgbaton._tenant_limit(v_queue.id, n.name) as m on true
     order by n.ordinal;
 end;

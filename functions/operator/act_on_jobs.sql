@@ -33,9 +33,24 @@ as $$
 declare
     v_filter constant jsonb := pgbaton._action_filter(action, pgbaton._job_filter(filter));
     v_queue_ids constant integer[] := pgbaton._queue_filter(v_filter ->> 'queue', 'operate');
-    v_at constant timestamptz := pgbaton._check_move(action, run_at, priority, dry_run);
+    v_at timestamptz;
     v_job_ids bigint[];
 begin
+    if (run_at is not null and action <> 'reschedule') or (priority is not null and action <> 'prioritize') then
+        raise exception using
+            errcode = 'invalid_parameter_value',
+            message = format(
+                '%s does not apply to the action %s', case when run_at is null then 'priority' else 'run_at' end, action
+            ),
+            hint = 'run_at is for reschedule, priority for prioritize.';
+    elsif action = 'prioritize' and priority is null and dry_run is not true then
+        raise exception using
+            errcode = 'null_value_not_allowed',
+            message = 'prioritize requires a priority',
+            hint = 'Pass a number; larger is claimed first.';
+    elsif action = 'reschedule' then
+        v_at := greatest(pgbaton._check_run_at(run_at, null), pgbaton._now());
+    end if;
     perform pgbaton._check_max_rows('max_rows', max_rows, case when dry_run then 10000 else 1000 end);
     select f.job_ids, f.next_after into v_job_ids, next_after
     from pgbaton._action_page(v_filter, v_queue_ids, max_rows, after) as f;

@@ -166,7 +166,7 @@ create type pgbaton.taken_turn as (
 );
 comment on type pgbaton.taken_turn is
 'Internal: a turn that a claim served. is_locked: by this claim. is_spent: the lane has no more jobs that may start.
-usage: from _tenant_capacity. Without ring_id it is a joint turn, and lane_id is its first lane.';
+usage: from _read_capacity. Without ring_id it is a joint turn, and lane_id is its first lane.';
 
 -- The predicates end in "is true", so that no index on lane_id can compete with these two.
 -- Retention and samples read the history of all tenants of a queue as if it were one lane.

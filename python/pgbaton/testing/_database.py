@@ -79,7 +79,7 @@ SECONDS_TO_JOBS = """
         from pgbaton.live_jobs as j inner join pgbaton.queue as q on q.name = j.queue
         where j.state in ('waiting', 'pending', 'retry', 'unknown_retry')
         union all
-        select q.name, (pgbaton._tenant_capacity(q.id, t.name, 'SINCE')).next_at
+        select q.name, (pgbaton._read_capacity(q.id, t.name, 'SINCE', reads_lanes => true)).next_at
         from (
             select distinct j.queue, pgbaton._tenant_of(j.tags) as name from pgbaton.live_jobs as j
             where j.state in ('waiting', 'pending', 'retry', 'unknown_retry')

@@ -27,7 +27,7 @@ begin
         select from unnest(v_queue.free) as p group by p.kind having sum(p.units - p.used) <= batch_size
     );
     if lane.ring_id is not null then
-        v_tenant := pgbaton._tenant_capacity(lane.queue_id, lane.tenant, v_now);
+        v_tenant := pgbaton._read_capacity(lane.queue_id, lane.tenant, v_now, reads_lanes => true);
         if v_tenant.jobs <= batch_size then
             v_ahead_ids := (v_tenant.usage).lane_ids[:array_position((v_tenant.usage).lane_ids, lane.id) - 1];
             select array_agg(l.id) into lane_ids from pgbaton.lane as l

@@ -29,7 +29,7 @@ begin
             ) as t
             cross join lateral (select n.tenant from pgbaton.lane as n where n.id = t.lane_id offset 0) as l
         ) as t
-        cross join lateral pgbaton._tenant_capacity(t.queue_id, t.tenant, at) as c
+        cross join lateral pgbaton._read_capacity(t.queue_id, t.tenant, at, reads_lanes => true) as c
     ));
 end;
 $$;

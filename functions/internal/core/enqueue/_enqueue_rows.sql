@@ -32,7 +32,13 @@ declare
     v_new_ids bigint[];  -- of the new rows
     v_job_ids bigint[];  -- of all rows
 begin
-    run_ats := pgbaton._initial_run_ats(run_ats, waits);
+    if waits is not null then  -- see _waits_for_parents
+        run_ats := array(
+            select case when u.wait is null then u.run_at else 'infinity' end
+            from unnest(run_ats, waits) with ordinality as u (run_at, wait, ordinal)
+            order by u.ordinal
+        );
+    end if;
     if v_has_duplicates then
         select
             array_agg(u.payload),

@@ -7,14 +7,29 @@ returns table (
 )
 language plpgsql stable
 as $$
+declare
+    v_fields constant text[] := array[
+        'job_id', 'lease_token', 'outcome', 'result', 'error_message', 'error_stack', 'retryable', 'run_in',
+        'rest_started', 'retry_group', 'isolate', 'pause', 'min_run_in', 'progress', 'current_stage', 'events_count',
+        'claimed_at', 'expire_early', 'announces_expiry'
+    ];
+    v_bad jsonb := outcomes;
 begin
-    perform pgbaton._check_objects(
-        'outcomes', outcomes, array[
-            'job_id', 'lease_token', 'outcome', 'result', 'error_message', 'error_stack', 'retryable', 'run_in',
-            'rest_started', 'retry_group', 'isolate', 'pause', 'min_run_in', 'progress', 'current_stage',
-            'events_count', 'claimed_at', 'expire_early', 'announces_expiry'
-        ]
-    );
+    if jsonb_typeof(outcomes) = 'array' then
+        select e.value into v_bad from jsonb_array_elements(outcomes) as e (value)
+        where case when jsonb_typeof(e.value) = 'object' then e.value - v_fields <> '{}' else true end;
+    end if;
+    if v_bad is not null then
+        raise exception using
+            errcode = 'invalid_parameter_value',
+            message = case
+                when v_bad = outcomes or jsonb_typeof(v_bad) <> 'object' then 'outcomes is not an array of objects'
+                else format('outcomes has the unknown field %s', (
+                    select pgbaton._quoted(min(k.key)) from jsonb_object_keys(v_bad - v_fields) as k (key)
+                ))
+            end,
+            hint = format('Pass a JSON array of objects with the fields %s.', array_to_string(v_fields, ', '));
+    end if;
     return query
     select
         o.lease_token, coalesce(o.outcome, 'completed'), coalesce(o.retryable, true), o.run_in,

@@ -16,6 +16,7 @@ declare
     v_check record := pgbaton._look_for_work(worker_id, v_queues, filter, v_now, max_wait, filter_id is not null);
     v_sleeper pgbaton.sleeper := v_check.sleeper;
     v_claim record;
+    v_floor bigint;
 begin
     wait := v_check.wait;
     if v_check.has_dry_key and v_check.ids is null and filter_id is not null then  -- only a commit can help
@@ -45,7 +46,13 @@ begin
     end if;
     -- A job that arrived during this call may have found nobody to wake.
     if v_sleeper.id is null and pg_sequence_last_value('pgbaton.position_seq') > v_position then
-        if not pgbaton._has_standby(pgbaton._sleeper_floor(), v_sleeper, v_now) then
+        v_floor := pgbaton._sleeper_floor();
+        if not exists (  -- a standby with the same filter
+            select from pgbaton.sleeper as s
+            where s.id >= v_floor and s.asleep_until > v_now and s.channel <> v_sleeper.channel
+                and (s.queue_ids, s.job_types, s.types_by_queue, s.tags) is not distinct from
+                (v_sleeper.queue_ids, v_sleeper.job_types, v_sleeper.types_by_queue, v_sleeper.tags)
+        ) then
             wait := least(wait, '0.002 seconds');
         end if;
     end if;

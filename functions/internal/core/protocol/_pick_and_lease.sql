@@ -127,8 +127,13 @@ begin
         else
             exit when v_leased = v_picked.jobs;
             lanes := null;
-            if queues.limited_ids is not null then
-                queues.ids := pgbaton._remaining_queues(queues.ids, queues.limited_ids, v_spans);
+            -- In a limited queue, a key of these jobs may have a claimable job again, and a claim takes one of a key.
+            if queues.limited_ids is not null and v_spans is not null then
+                queues.ids := array(
+                    select i.id from unnest(queues.ids) as i (id)
+                    where i.id <> all (queues.limited_ids)
+                        or i.id <> all (array(select s.queue_id from unnest(v_spans) as s))
+                );
             end if;
         end if;
     end loop;

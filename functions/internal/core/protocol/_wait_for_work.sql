@@ -22,7 +22,8 @@ begin
     if (octet_length(worker_id) between 1 and 255 and filter.job_types is null
         and max_wait > '0' and max_wait <= '1 day') is not true
     then
-        perform pgbaton._check_wait(worker_id, filter.job_types, max_wait);
+        perform pgbaton._check_claim(worker_id, filter.job_types, 1, null);
+        perform pgbaton._check_duration('max_wait', max_wait, may_be_zero => false);
     end if;
     v_look := pgbaton._look_for_work(worker_id, v_queues, filter, v_now, v_max_wait, take_turns);
     wait := v_look.wait;

@@ -1,6 +1,7 @@
--- Takes _lock_queue_exclusive, the queue's row and, if with_jobs, all of its spans, and returns the queue. It never
--- waits for a worker while producers are locked out, because that worker may enqueue before it commits. Raises the
--- errors of _lock_queue_exclusive.
+-- Waits for a queue's open producers and keeps new ones out until the transaction ends, so that all its jobs are
+-- visible. Locks the queue's row and, if with_jobs, all of its spans, and returns the queue. It never waits for a
+-- worker while producers are locked out, because that worker may enqueue before it commits. Raises PB001, PB009 (the
+-- caller may not operate it), 22004, or 40001 if the snapshot is not current.
 create or replace function pgbaton._quiesce_queue(queue text, with_jobs boolean)
 returns pgbaton.queue
 language plpgsql volatile
@@ -12,7 +13,16 @@ begin
     loop
         v_queue := null;
         begin
-            v_queue := pgbaton._lock_queue_exclusive(queue);
+            perform pg_advisory_xact_lock(pgbaton._advisory_class('queue policy'), hashtext(queue) & 255);
+            if not pgbaton._snapshot_is_current() then
+                raise exception using
+                    errcode = 'serialization_failure',
+                    message = format(
+                        'jobs may have been added to queue "%s" since the snapshot of this transaction', queue
+                    ),
+                    hint = 'Run the transaction again, with this call first, or use READ COMMITTED.';
+            end if;
+            v_queue := pgbaton._require_queue(queue);
             if with_jobs then
                 perform pgbaton._lock_queue_spans(v_queue.id);
             end if;

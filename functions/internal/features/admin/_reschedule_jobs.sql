@@ -16,14 +16,7 @@ begin
     );
     -- Splits spans into single jobs where each needs its own slot (a policy) or has its own dependencies.
     v_spans := array(
-        select pgbaton._make_span(
-            lo => p.lo, hi => p.hi, lane_position => s.position + (p.hi - s.hi),
-            key_position => s.key_position + (p.lo - s.lo), lease_token => s.lease_token, lease_until => s.lease_until,
-            claimed_at => s.claimed_at, started_at => s.started_at, run_at => s.run_at, changed_at => s.changed_at,
-            day => s.day, queue_id => s.queue_id, lane_id => s.lane_id, state => s.state, attempt => s.attempt,
-            extra_attempts => s.extra_attempts, slot => s.slot, ready => s.ready, singleton_key => s.singleton_key,
-            held_key => s.held_key, worker_id => s.worker_id, policy => s.policy
-        )
+        select pgbaton._span_part(s::pgbaton.span, p.lo, p.hi)
         from unnest(
             pgbaton._detach_jobs(job_ids, array['pending', 'waiting', 'retry', 'unknown_retry']::pgbaton.job_state[])
         ) as s

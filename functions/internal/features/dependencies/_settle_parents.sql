@@ -109,7 +109,8 @@ begin
         perform pgbaton._release_dependents(v_to_release);
     end if;
     if v_to_cancel <> '{}' then
-        perform pgbaton._cancel_dependents(v_to_cancel);
+        perform pgbaton._cancel(pgbaton._detach_jobs(v_to_cancel, '{pending,waiting}'));
+        perform pgbaton._delete_waits(v_to_cancel);
     end if;
     if v_to_split is not null then
         return query select e.* from pgbaton._split_parent_events(v_to_split) as e;

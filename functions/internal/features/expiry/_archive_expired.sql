@@ -23,7 +23,15 @@ begin
     loop
         perform pgbaton._archive(v_group.spans, v_group.state, 'expired');
         if v_group.state = 'stopped' then
-            perform pgbaton._record_expired_retries(v_group.spans);
+            -- For take_expired_retries. Only the holder of a job's span writes its row, so this waits at most for
+            -- maintenance to delete an old announcement.
+            insert into pgbaton.expired_retry (expired_at, job_id, queue_id, lane_id, has_expired)
+            select pgbaton._now(), generate_series(s.lo, s.hi), s.queue_id, s.lane_id, true
+            from unnest(v_group.spans) as s
+            on conflict on constraint expired_retry_pkey do update
+            set expired_at = excluded.expired_at, lane_id = excluded.lane_id, has_expired = true;
+            -- Names no job: the caller may be restricted to other queues.
+            raise notice using errcode = '01B05', message = 'a job expired after an attempt';
         end if;
     end loop;
     insert into pgbaton.expiry_count (expired_at, job_id, jobs, queue_id)

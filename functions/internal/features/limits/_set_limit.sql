@@ -27,8 +27,18 @@ begin
     delete from pgbaton.queue_limit as l where l.queue_id = _set_limit.queue_id and l.kind = _set_limit.kind;
     if size is null then
         return true;
-    elsif kind = 'running' then
-        v_leased := pgbaton._create_lease_permits(queue_id);
+    elsif kind = 'running' then  -- a used permit for each job that is already running
+        insert into pgbaton.permit (queue_id, kind, no, version, units, used, ordinal, lease_token)
+        select
+            _set_limit.queue_id, 'running', row_number() over (), nextval('pgbaton.permit_seq'), 1, 1, g.ordinal,
+            h.lease_token
+        from (
+            select s.lease_token, sum(s.hi - s.lo + 1) as jobs from pgbaton.held_span as s
+            where s.queue_id = _set_limit.queue_id
+            group by s.lease_token
+        ) as h
+        cross join lateral generate_series(1, h.jobs) as g (ordinal);
+        get diagnostics v_leased = row_count;
     end if;
     insert into pgbaton.queue_limit (queue_id, kind, size, permits, last_no, refill)
     values (queue_id, kind, size, v_permits, greatest(v_permits, v_leased), refill);

@@ -65,8 +65,14 @@ begin
     if v_predecessors is not null then
         perform pgbaton._add_edges(job_id, v_predecessors, 'supersede', v_run_at);
     end if;
-    if queue.policy = 'fifo' and cardinality(v_replaced) > 0 then
-        perform pgbaton._refuse_key_cycle(job_id, known_id);
+    -- At the end of another FIFO key, it may be behind one of the children that it has taken over.
+    if queue.policy = 'fifo' and cardinality(v_replaced) > 0 and pgbaton._has_dependencies_or_limits() then
+        if job_id in (select pgbaton._all_blockers_of(array[job_id])) then
+            raise exception using
+                errcode = 'PB006',
+                message = format('the replacement of job %s would queue behind a job that depends on it', known_id),
+                hint = 'That is a dependency cycle. Keep the singleton_key of the job, or cancel its dependents first.';
+        end if;
     end if;
 end;
 $$;

@@ -11,7 +11,12 @@ as $$
 declare
     v_new pgbaton.schedule;
 begin
-    perform pgbaton._check_schedule_name(name);
+    if name is null or name = '' or octet_length(name) > 255 then
+        raise exception using
+            errcode = case when name is null then 'null_value_not_allowed' else 'invalid_parameter_value' end,
+            message = 'the name of a schedule is null, empty or longer than 255 bytes',
+            hint = 'Give it a name, for example nightly-report.';
+    end if;
     perform pgbaton._check_cron_size(cron, time_zone);
     perform pgbaton._check_payload(payload);
     perform pgbaton._check_key(queue, singleton_key);

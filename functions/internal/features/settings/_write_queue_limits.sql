@@ -9,6 +9,7 @@ declare
     v_has_key_row constant boolean := exists (
         select from pgbaton.queue_limit as l where l.queue_id = queue.id and l.kind = 'key'
     );
+    v_locked pgbaton.queue;
     v_is_changed boolean;
     v_are_keys_changed boolean;
 begin
@@ -24,10 +25,23 @@ begin
     end if;
     perform pgbaton._check_rate('rate', v_new.rate_count, v_new.rate_interval, v_new.rate_burst, 1000000);
     perform pgbaton._check_rate('key_rate', v_new.key_rate_count, v_new.key_rate_interval, v_new.key_rate_burst, 100);
-    perform pgbaton._check_key_limits(
-        pgbaton._lock_queue_limits(queue.name, v_new.max_running, v_new.key_limit), v_new.key_limit,
-        v_new.key_rate_count
-    );
+    v_locked := pgbaton._lock_queue_limits(queue.name, v_new.max_running, v_new.key_limit);
+    if v_new.key_limit is not null and v_locked.policy <> 'singleton' then
+        raise exception using
+            errcode = 'PB003',
+            message = format(
+                'queue "%s" has the policy %s, which does not support key_limit', queue.name, v_locked.policy
+            ),
+            hint = 'key_limit requires the policy singleton, where it sets how many jobs of a key may run '
+                'concurrently.';
+    elsif v_new.key_rate_count is not null and v_locked.policy not in ('fifo', 'singleton') then
+        raise exception using
+            errcode = 'PB003',
+            message = format(
+                'queue "%s" has the policy %s, which does not support per-key rate limits', queue.name, v_locked.policy
+            ),
+            hint = 'Per-key rate limits require the policy fifo or singleton.';
+    end if;
     select bool_or(c.is_changed), bool_or(c.is_changed) filter (where c.kind in ('key', 'key_rate', 'key_burst'))
     into v_is_changed, v_are_keys_changed
     from (

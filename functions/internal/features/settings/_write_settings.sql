@@ -43,7 +43,12 @@ begin
         is_reordered = v_old.is_reordered or (v_old.policy = 'fifo' and v_old.on_exhausted <> v_new.on_exhausted)
     where q.id = v_old.id;
     if v_new.policy = 'fifo' and changes ->> 'on_exhausted' = 'continue' then
-        perform pgbaton._unblock_queue_keys(v_old.id);
+        -- _fail locks the queue's row, so no concurrent failure still applies the old setting.
+        perform pgbaton._release_failed_keys(array(select pgbaton._failed_holders(v_old.id) order by 1));
+        if not pgbaton._is_read_committed() then
+            -- Jobs that failed after the snapshot are not visible here. An event without a key leaves them to a claim.
+            perform pgbaton._add_key_events(array[v_old.id], array[null::text]);
+        end if;
     end if;
     if v_new.lease < v_old.lease then
         perform pgbaton._wake_queues(array[v_old.id]);  -- idle workers must not sleep longer than a lease

@@ -1,5 +1,8 @@
--- The results of _tenant_capacity. Without reads_lanes it trusts the lanes that the tenant's last claim saw. That is
--- enough to count running jobs, but such a usage must not be saved.
+-- How many jobs of a tenant may start at the given time; null for any number. If none, held_by is pause, max_running
+-- or rate, and next_at is when that ends, or null if one of its jobs must finish first.
+-- usage: its row, brought up to date, for _save_tenant_usage; null if it is paused or has no limits. Without
+-- reads_lanes it trusts the lanes that the tenant's last claim saw. That is enough to count running jobs, but such a
+-- usage must not be saved.
 -- slots: how many more jobs bring it to max_running. Null without that limit, or if a job could end without giving each
 -- of its lanes a turn. has_rate: true if a rate applies to these jobs, otherwise null.
 create or replace function pgbaton._read_capacity(

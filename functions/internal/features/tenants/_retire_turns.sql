@@ -42,7 +42,7 @@ begin
             where l.head is not null and l.queue_id = any (v_queue_ids)
             group by l.queue_id, l.tenant
         ) as t
-        cross join lateral pgbaton._tenant_capacity(t.queue_id, t.tenant, v_now) as c
+        cross join lateral pgbaton._read_capacity(t.queue_id, t.tenant, v_now, reads_lanes => true) as c
         cross join lateral unnest(t.ids, t.ring_ids) as u (id, ring_id)
         where c.jobs = 0 and (c.next_at is not null or (c.usage).early_tokens = '{}' and v_sees_free_slots)
     ), deleted as (

@@ -21,7 +21,7 @@ begin
             select
                 case c.held_by when 'rate' then 'tenant rate' when 'max_running' then 'tenant concurrency' end,
                 c.jobs, null::timestamptz, c.next_at
-            from pgbaton._tenant_capacity(queue_id, tenant, at) as c
+            from pgbaton._read_capacity(queue_id, tenant, at, reads_lanes => true) as c
             where c.jobs is not null;
         end if;
     end if;
