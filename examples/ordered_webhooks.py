@@ -147,7 +147,7 @@ async def deliver_all(dsn: str, deliveries: Deliveries, warehouse: Receiver) -> 
             for queue in SUBSCRIPTIONS:
                 worker.handler(queue)(deliveries.deliver)
             group.create_task(worker.run_async())
-        while not any(key.current_retry_count > 1 for key in await client.fifo_stats("warehouse")):
+        while not any(key.current_retry_count > 1 for key in await client.list_keys("warehouse")):
             await asyncio.sleep(0.02)
         warehouse.open()
         while any(stat.total > stat.dlq for stat in await client.queue_stats()):

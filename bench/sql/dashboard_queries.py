@@ -87,7 +87,7 @@ def calls_of(client: Client, jobs: int, before_all: datetime) -> dict[str, Calla
     def queue_view() -> None:
         client.queue_history("orders", "1 day", "10 minutes")
         client.list_queues()
-        client.busiest_keys("orders")
+        client.list_keys("orders", "busiest", 10)
         client.list_workers("orders")
 
     def detail() -> None:
@@ -98,7 +98,7 @@ def calls_of(client: Client, jobs: int, before_all: datetime) -> dict[str, Calla
         client.why_not_running(job_id)
 
     def blocked(key: str | None = None) -> None:
-        client.list_blocked_keys(client.find_blocked_keys(None, key, 20, max_calls=1).job_ids)
+        client.blocked_keys(key_part=key, max_rows=21)
 
     return {
         "home: counts": client.estimate_live_stats,

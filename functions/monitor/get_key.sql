@@ -43,7 +43,8 @@ begin
             cross join lateral generate_series(w.lo, w.hi) as g (id)
             order by w.key_position, g.id
             limit max_rows
-        )
+        ),
+        pgbaton._why_key_locked(v_queue, singleton_key)
     );
 end;
 $$;

@@ -37,9 +37,9 @@ from unnest('{theirs,theirs_fifo}'::text[]) as q, unnest('{enqueue,work,operate,
 
 -- Words: <name> is the id of that job, {name} its token.
 create temporary table call as
-select e.key as name, e.value ->> 'action' as action, r.call as statement, r.gives as becomes
+select e.key as name, coalesce(r.action, e.value ->> 'action') as action, r.call as statement, r.gives as becomes
 from jsonb_each(:'public_api') as e
-left join jsonb_to_recordset(e.value -> 'restricted') as r (call text, gives text) on true
+left join jsonb_to_recordset(e.value -> 'restricted') as r (call text, gives text, action text) on true
 where e.value ->> 'action' = 'none' or e.value ->> 'action' in ('enqueue', 'work', 'operate', 'monitor') and r.call is not null and r.gives is not null;
 
 -- All that belongs to them.

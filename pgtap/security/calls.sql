@@ -60,6 +60,7 @@ inner join pg_proc as p using (oid)
 cross join lateral unnest(p.proargtypes::oid[], p.proargnames[1:p.pronargs]) with ordinality as a (type, name, ordinal);
 update argument set value = replace(value, '<' || name || '>', id.id::text) from id where value ~ ('<' || name || '>');
 update argument set is_needed = true, value = '5' where argument = 'max_running';  -- a call must name a limit
+update argument set is_needed = true where function = 'failure_causes' and argument = 'state';  -- the default needs an operator
 update argument set value = replace(value, '<token>', token::text) from token where value ~ '<token>';
 
 -- The call: all arguments that it needs, one of them perhaps with another value than its sample.

@@ -103,7 +103,7 @@ COLUMN_NAMES = {
 
 # The exceptions, by function.
 
-BY_HAND = {"act_on_jobs", "find_blocked_keys", "find_jobs", "wait_for_outcomes", "wait_for_results"}
+BY_HAND = {"act_on_jobs", "find_jobs", "wait_for_outcomes", "wait_for_results"}
 """They repeat their call: _client/aio/search.py follows cursors, and outcomes.py polls."""
 
 NULL_IS_A_VALUE = Argument("int | Default | None", "integer({})")
@@ -154,7 +154,6 @@ VALUES = {
     "result_header": Value("dict[str, str]"),
     "run_maintenance": Value("dict[str, Any]", "json_object"),
     "wake_ups": Value("int | None"),
-    "why_key_locked": Value("str | None"),
     "worker_last_seen": Value("timedelta | None"),
 }
 ONE_ROW = {"last_progress"}
@@ -169,7 +168,6 @@ MODEL_NAMES = {
     "alarms": "Alarm",
     "cancel_jobs": "CancelOutcome",
     "complete_announced": "Completion",
-    "find_blocked_keys": "FoundJobs",
     "find_jobs": "FoundJobs",
     "first_deliveries": "FirstDelivery",
     "isolated_jobs": "IsolatedJob",

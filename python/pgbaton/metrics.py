@@ -23,10 +23,10 @@ from pgbaton._util.extras import extra
 from pgbaton.client import Client
 from pgbaton.models import (
     Alarm,
-    FifoStat,
     HealthCheck,
     JobTotal,
     JobTypeStats,
+    ListedKey,
     LiveStat,
     QueuePolicy,
     RunnableCount,
@@ -69,7 +69,7 @@ class Reading:
     wake_ups: int | None
     workers: list[WorkerInfo]
     checks: list[HealthCheck]
-    keys: list[FifoStat]
+    keys: list[ListedKey]
     is_read_only: bool = False
     runnable: list[RunnableCount] = field(default_factory=list)
     job_types: TypeGroups = field(default_factory=dict)
@@ -206,8 +206,7 @@ class Collector(BaseCollector):
             psycopg.Error: the database cannot be queried, or the role may not monitor.
         """
         client = self._client
-        keys = client.fifo_stats() if self._keys else []
-        keys.sort(key=lambda key: key.queue_depth, reverse=True)
+        keys = client.list_keys(max_rows=self._keys) if self._keys else []
         runnable = client.runnable_jobs(most=MOST_RUNNABLE)
         live = client.live_stats()
         queues = {row.queue for row in live}
@@ -219,7 +218,7 @@ class Collector(BaseCollector):
             client.wake_ups(),
             client.list_workers(),
             client.health(),
-            keys[: self._keys],
+            keys,
             client._leave_if_read_only(),
             runnable,
             job_types,
@@ -482,7 +481,7 @@ def lines(names: Names, live: list[LiveStat], totals: list[JobTotal]) -> Iterato
     yield from (depth, retries, blocked)
 
 
-def top_keys(keys: list[FifoStat]) -> Iterator[Metric]:
+def top_keys(keys: list[ListedKey]) -> Iterator[Metric]:
     labels = ["queue", "key"]
     depth = GaugeMetricFamily(
         "pgbaton_key_jobs", "Live jobs of the keys with the largest backlogs.", labels=labels
@@ -493,7 +492,7 @@ def top_keys(keys: list[FifoStat]) -> Iterator[Metric]:
         labels=labels,
     )
     for key in keys:
-        depth.add_metric([key.queue, key.singleton_key], key.queue_depth)
+        depth.add_metric([key.queue, key.singleton_key], key.queue_depth or 0)
         blocked.add_metric([key.queue, key.singleton_key], seconds(key.blocked_duration))
     yield from (depth, blocked)
 

@@ -99,7 +99,8 @@ create type pgbaton.key_info as (
     paused_at timestamptz,
     holder_id bigint,
     waiting_count bigint,
-    waiting_ids bigint[]
+    waiting_ids bigint[],
+    why_locked text
 );
 comment on type pgbaton.key_info is
 'The current state of a key.
@@ -107,26 +108,30 @@ paused_at: since when it is paused.
 holder_id: the job that holds it.
 waiting_count: a lower bound if it is 10,000 or more.
 waiting_ids: the first jobs behind the holder, in key order.
-May be null: paused_at, holder_id.';
+why_locked: names the open transaction that has locked it, so that other enqueues for it wait, and the sessions that
+wait. For a new or long idle key, it can only name the transactions that may have locked it.
+May be null: paused_at, holder_id, why_locked.';
 
-create type pgbaton.key_backlog as (
-    singleton_key text,
-    waiting_count bigint,
-    holder_id bigint,
-    holder_state pgbaton.job_state
-);
-comment on type pgbaton.key_backlog is
-'A key, the number of jobs that wait in it, and the job that holds it.
-waiting_count: an estimate if it is 1,000 or more.
-May be null: holder_id, holder_state.';
-
-create type pgbaton.paused_key_info as (
+create type pgbaton.listed_key as (
     queue text,
     singleton_key text,
-    paused_at timestamptz
+    queue_depth bigint,
+    current_job_id bigint,
+    current_state pgbaton.job_state,
+    current_retry_count integer,
+    blocked_duration interval,
+    is_paused boolean,
+    paused_at timestamptz,
+    waiting_count bigint
 );
-comment on type pgbaton.paused_key_info is
-'A paused key, and when it was paused.';
+comment on type pgbaton.listed_key is
+'A key in a list.
+queue_depth: its live jobs; null in the lists of the busiest and the paused keys.
+current_job_id, current_state, current_retry_count: of the job that holds the key.
+blocked_duration: how long that job has blocked the others; null if it does not. In the list of paused keys, only if it
+has failed or awaits a retry.
+waiting_count: the jobs behind it. Among the busiest keys, 1,000 or more is an estimate; among the paused, null.
+May be null: queue_depth, current_job_id, current_state, blocked_duration, paused_at, waiting_count.';
 
 create type pgbaton.blocked_key as (
     queue text,
@@ -144,21 +149,3 @@ comment on type pgbaton.blocked_key is
 waiting_count: the jobs that wait behind it.
 next_run_at: when the holder runs again automatically; null if it will not.
 May be null: last_error, next_run_at.';
-
-create type pgbaton.fifo_stat as (
-    queue text,
-    singleton_key text,
-    queue_depth bigint,
-    current_job_id bigint,
-    current_state pgbaton.job_state,
-    current_retry_count integer,
-    blocked_duration interval,
-    is_paused boolean
-);
-comment on type pgbaton.fifo_stat is
-'A key of a FIFO queue and its jobs.
-queue_depth: its live jobs.
-current_job_id: the job that holds the key.
-current_retry_count: that job''s retries.
-blocked_duration: how long it has blocked the others; null if it does not.
-May be null: current_job_id, current_state, blocked_duration.';

@@ -254,18 +254,6 @@ backlog: the jobs that are ready, wait behind their key or wait for a retry.
 oldest_ready_seconds: the age of the next job, or 0 if none was ready; null in samples of earlier versions.
 May be null: enqueue_rate, completion_rate, failure_rate, mean_wait_seconds, mean_run_seconds, oldest_ready_seconds.';
 
-create type pgbaton.retry_cause as (
-    queue text,
-    cause text,
-    jobs bigint,
-    last_failed_at timestamptz,
-    last_error text
-);
-comment on type pgbaton.retry_cause is
-'A group of jobs of a queue that are being retried after errors that differ only in ids and numbers.
-last_error: the first 1,000 characters of the latest.
-May be null: last_error.';
-
 create type pgbaton.job_progress as (
     queue text,
     status text,

@@ -62,7 +62,9 @@ create type pgbaton.failure_cause as (
     last_error text
 );
 comment on type pgbaton.failure_cause is
-'A group of dead letters whose errors differ only in ids and numbers.
+'A group of jobs whose errors differ only in ids and numbers.
+blocked_keys: how many of them are dead letters that block a key.
+first_failed_at, last_failed_at: when the first and the last of them failed, or expired.
 last_job_id, last_error: of the latest one.
 May be null: last_error.';
 
@@ -128,15 +130,3 @@ create type pgbaton.search_bounds as (
     last_id bigint
 );
 comment on type pgbaton.search_bounds is 'The enqueue days and ids within which all results of a search lie.';
-
-create type pgbaton.blocked_place as (
-    state text,
-    at timestamptz,
-    queue_id integer,
-    changed_at timestamptz,
-    lo bigint,
-    held_key text
-);
-comment on type pgbaton.blocked_place is
-'The cursor of a search for blocked keys: a failed or delayed holder, in the order of span_due_idx, and the key that it
-blocks.';

@@ -74,18 +74,3 @@ comment on type pgbaton.expired_job is
 'A job that expired after an attempt: the columns of claimed_job, its deadline and its last error. It is not leased.
 was_announced: whether a worker has raised an alarm for it already.
 May be null: last_error.';
-
-create type pgbaton.expiry_cause as (
-    queue text,
-    cause text,
-    jobs bigint,
-    first_expired_at timestamptz,
-    last_expired_at timestamptz,
-    last_job_id bigint,
-    last_error text
-);
-comment on type pgbaton.expiry_cause is
-'A group of jobs of a queue that expired after similar errors.
-cause: the error, with # for numbers and ids.
-last_error: that of last_job_id; null if it only snoozed, or is deleted.
-May be null: last_error.';

@@ -81,7 +81,7 @@ def hint_at_other_pauses(client: Client, queue: str, resumed: str) -> None:
             (info := client.get_queue(queue)).is_paused or info.paused_until
         ):
             say(f"hint: The whole queue is paused; use {suggested('queue resume', queue)}.")
-        if resumed == "queue" and client.list_paused_keys(queue, 1):
+        if resumed == "queue" and client.list_keys(queue, "paused", 1):
             say(f"hint: Keys stay paused; {suggested('queue paused', queue)} lists them.")
         tenants = client.list_tenants(queue, max_rows=MAX_TENANTS) if resumed == "queue" else []
         if paused := [tenant.name for tenant in tenants if tenant.paused_until]:

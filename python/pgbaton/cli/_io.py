@@ -96,7 +96,7 @@ def is_for_people() -> bool:
 NAMES = ("queue", "name", "singleton_key", "job_type")
 WHOLE = ("reason", "cause")
 """Text that is not shortened, since no other command shows it, or one takes it as an option."""
-STATES = ("state", "current_state", "holder_state")
+STATES = ("state", "current_state")
 
 
 def print_json(value: Any) -> None:

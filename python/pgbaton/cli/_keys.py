@@ -24,7 +24,7 @@ UNFINISHED = ["waiting", "pending", "active", "retry", "unknown_retry", "cancell
 MAX_COUNTED = 10_000
 """From here on, the count of get_key is a lower bound."""
 ESTIMATED = 1000
-"""From here on, the counts of busiest_keys are estimates."""
+"""From here on, the counts of the busiest keys are estimates."""
 
 
 def show(
@@ -53,7 +53,6 @@ def show(
             if len(others) < history:
                 others += client.find_jobs(search, history - len(others)).job_ids
         jobs = client.list_jobs([*(job for job in reversed(others) if job not in line), *line])
-        lock = client.why_key_locked(queue, key)
         causes: list[WaitCause] = []
         if line and not as_json:
             # A monitor may not ask.
@@ -64,17 +63,16 @@ def show(
                 causes = client.wait_causes(line[0])
     is_lower_bound = info.waiting_count >= MAX_COUNTED
     if as_json:
-        locked = {"why_locked": lock} if lock else {}
-        print_json({"key": info, "jobs": jobs, "is_lower_bound": is_lower_bound, **locked})
+        print_json({"key": info, "jobs": jobs, "is_lower_bound": is_lower_bound})
         return
     print_rows(jobs, COLUMNS, False, "the key has no jobs")
-    unheld = "locked" if lock else "free"
+    unheld = "locked" if info.why_locked else "free"
     holder = unheld if info.holder_id is None else f"held by job {info.holder_id}"
     paused = "" if info.paused_at is None else " and paused"
     waiting = Count(info.waiting_count, is_lower_bound)
     say(f"key {printable(key)} is {holder}{paused}; {waiting} waiting")
-    if lock:
-        say(lock, "yellow")
+    if info.why_locked:
+        say(info.why_locked, "yellow")
     for text in cause_lines(causes):
         say(text)
 
@@ -87,10 +85,10 @@ def busiest(
 ) -> None:
     """List the keys with the most waiting jobs."""
     with client_of(dsn) as client:
-        rows = client.busiest_keys(queue, limit)
-    columns = ["singleton_key", "waiting_count", "holder_id", "holder_state"]
+        rows = client.list_keys(queue, "busiest", limit)
+    columns = ["singleton_key", "waiting_count", "current_job_id", "current_state"]
     print_rows(rows, columns, as_json, "no key has waiting jobs")
-    if any(row.waiting_count >= ESTIMATED for row in rows):
+    if any((row.waiting_count or 0) >= ESTIMATED for row in rows):
         say(
             f"counts of {ESTIMATED:,} or more are estimates; `pgbaton stats --keys` counts all jobs"
         )

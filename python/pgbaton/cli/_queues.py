@@ -355,7 +355,7 @@ def paused(
 ) -> None:
     """List paused keys; resume one with queue resume QUEUE --key KEY."""
     with client_of(dsn) as client:
-        rows = client.list_paused_keys(queue, limit, after)
+        rows = client.list_keys(queue, "paused", limit, after)
     print_rows(rows, ["queue", "singleton_key", "paused_at"], as_json, "no key is paused")
     if rows:
         last = rows[-1]

@@ -14,7 +14,7 @@ from pgbaton._serde.json_text import JsonText, pretty
 from pgbaton._util.text import plain
 from pgbaton.http._events import Events
 from pgbaton.http._insights import causes_of
-from pgbaton.http._requests import job_id
+from pgbaton.http._requests import instant_of, job_id
 from pgbaton.http._responses import answer
 from pgbaton.http._rights import rights_of
 from pgbaton.http._routes import Route
@@ -31,7 +31,6 @@ MAX_DEPENDENCIES = 100
 MAX_BLOCKED_JOBS = 100
 PAGE = 50
 BLOCKED_PAGE = 20
-MAX_SEARCH_CALLS = 5
 MAX_PAUSED = 1000
 PRETTY_PRINTED = ("payload", "old_payload", "result")
 
@@ -98,17 +97,20 @@ async def dead(request: Request, query: DeadQuery) -> Response:
 
 class BlockedQuery(InQueue):
     key: str | None = None
-    after: str | None = None
+    since: str | None = None
+    job: str | None = None
 
 
 async def blocked(request: Request, query: BlockedQuery) -> Response:
-    """GET /ui/blocked: matching keys from `after` on. A long search may return a short page."""
-    client = state_of(request).client
-    found = await client.find_blocked_keys(
-        query.queue, query.key, BLOCKED_PAGE, query.after, max_calls=MAX_SEARCH_CALLS
+    """GET /ui/blocked: the page of matching keys after the one that `job` has blocked `since`."""
+    rows = await state_of(request).client.blocked_keys(
+        query.queue,
+        key_part=query.key,
+        max_rows=BLOCKED_PAGE + 1,
+        after_since=instant_of("since", query.since) if query.since else None,
+        after_job_id=job_id(query.job) if query.job else None,
     )
-    rows = await client.list_blocked_keys(found.job_ids)
-    return answer({"rows": [for_browser(row) for row in rows], "next_after": found.next_after})
+    return answer({"rows": for_browser(rows[:BLOCKED_PAGE]), "has_more": len(rows) > BLOCKED_PAGE})
 
 
 async def blocked_jobs(request: Request, query: InQueue) -> Response:
@@ -119,8 +121,8 @@ async def blocked_jobs(request: Request, query: InQueue) -> Response:
 
 async def paused(request: Request, query: InQueue) -> Response:
     """GET /ui/paused"""
-    rows = await state_of(request).client.list_paused_keys(query.queue, MAX_PAUSED)
-    return answer([plain(row) for row in rows])
+    rows = await state_of(request).client.list_keys(query.queue, "paused", MAX_PAUSED)
+    return answer(for_browser(rows))
 
 
 async def schedules(request: Request) -> Response:

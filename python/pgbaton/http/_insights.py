@@ -27,6 +27,7 @@ from pgbaton.models import QueueInfo
 MAX_ATTEMPTS = 20
 MAX_CAUSES = 50
 MAX_CHANGES = 50
+MAX_KEYS = 10
 MAX_TENANTS = 20
 PERIODS = {
     "hour": (timedelta(hours=1), timedelta(minutes=1)),
@@ -78,11 +79,9 @@ async def key(request: Request, query: KeyQuery) -> Response:
     holder = jobs.pop(0) if jobs and jobs[0].id == info.holder_id else None
     attempts = await client.job_attempts(holder.id, MAX_ATTEMPTS) if holder else []
     causes = await causes_of(client, line[0]) if line else None
-    locked = await client.why_key_locked(info.queue, info.singleton_key)
     return answer(
         {
             "key": for_browser(info),
-            "locked": locked,
             "causes": causes or [],
             "holder": for_browser(holder),
             "attempts": for_browser(attempts),
@@ -112,7 +111,7 @@ async def overview(request: Request, query: OverviewQuery) -> Response:
         "changes": changes["rows"][:MAX_CHANGES] if "rows" in changes else None,
         "has_more_changes": changes.get("count", 0) > MAX_CHANGES,
         "tenants": await _tenants(client, info, query.tenants_after),
-        "keys": await client.busiest_keys(queue),
+        "keys": await client.list_keys(queue, "busiest", MAX_KEYS),
         "workers": with_subscribers(
             queue, await client.list_workers(queue), await client.list_workers()
         ),

@@ -238,23 +238,6 @@ class EnqueueOutcome:
 
 
 @dataclass(frozen=True, slots=True)
-class ExpiryCause:
-    """A group of jobs of a queue that expired after similar errors."""
-
-    __module__ = "pgbaton.models"
-
-    queue: str
-    cause: str
-    """the error, with # for numbers and ids."""
-    jobs: int
-    first_expired_at: datetime
-    last_expired_at: datetime
-    last_job_id: int
-    last_error: str | None
-    """that of last_job_id; None if it only snoozed, or is deleted."""
-
-
-@dataclass(frozen=True, slots=True)
 class FailedAttempts:
     """A row of `failed_attempts`."""
 
@@ -275,40 +258,23 @@ class FailedAttempts:
 
 @dataclass(frozen=True, slots=True)
 class FailureCause:
-    """A group of dead letters whose errors differ only in ids and numbers."""
+    """A group of jobs whose errors differ only in ids and numbers."""
 
     __module__ = "pgbaton.models"
 
     cause: str
     jobs: int
     blocked_keys: int
+    """how many of them are dead letters that block a key."""
     queues: list[str]
     first_failed_at: datetime
+    """when the first and the last of them failed, or expired."""
     last_failed_at: datetime
+    """when the first and the last of them failed, or expired."""
     last_job_id: int
     """of the latest one."""
     last_error: str | None
     """of the latest one."""
-
-
-@dataclass(frozen=True, slots=True)
-class FifoStat:
-    """A key of a FIFO queue and its jobs."""
-
-    __module__ = "pgbaton.models"
-
-    queue: str
-    singleton_key: str
-    queue_depth: int
-    """its live jobs."""
-    current_job_id: int | None
-    """the job that holds the key."""
-    current_state: JobState | None
-    current_retry_count: int
-    """that job's retries."""
-    blocked_duration: timedelta | None
-    """how long it has blocked the others; None if it does not."""
-    is_paused: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -356,12 +322,11 @@ class FirstDelivery:
 
 @dataclass(frozen=True, slots=True)
 class FoundJobs:
-    """The result of `find_blocked_keys` and `find_jobs`."""
+    """The result of `find_jobs`."""
 
     __module__ = "pgbaton.models"
 
     job_ids: list[int]
-    """may be fewer than max_rows, even none, although there are more."""
     next_after: str | None
     """pass it as after to continue; None when there are no more."""
 
@@ -687,19 +652,6 @@ class JobTypeStats:
 
 
 @dataclass(frozen=True, slots=True)
-class KeyBacklog:
-    """A key, the number of jobs that wait in it, and the job that holds it."""
-
-    __module__ = "pgbaton.models"
-
-    singleton_key: str
-    waiting_count: int
-    """an estimate if it is 1,000 or more."""
-    holder_id: int | None
-    holder_state: JobState | None
-
-
-@dataclass(frozen=True, slots=True)
 class KeyInfo:
     """The current state of a key."""
 
@@ -716,6 +668,11 @@ class KeyInfo:
     """a lower bound if it is 10,000 or more."""
     waiting_ids: list[int]
     """the first jobs behind the holder, in key order."""
+    why_locked: str | None
+    """names the open transaction that has locked it, so that other enqueues for it wait, and the
+    sessions that wait. For a new or long idle key, it can only name the transactions that may
+    have locked it.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -761,6 +718,34 @@ class ListedJob:
     preview: str | None
     """the first 200 characters of its payload as JSON text, if asked for; None if that is stored in
     more than 8 kB.
+    """
+
+
+@dataclass(frozen=True, slots=True)
+class ListedKey:
+    """A key in a list."""
+
+    __module__ = "pgbaton.models"
+
+    queue: str
+    singleton_key: str
+    queue_depth: int | None
+    """its live jobs; None in the lists of the busiest and the paused keys."""
+    current_job_id: int | None
+    """of the job that holds the key."""
+    current_state: JobState | None
+    """of the job that holds the key."""
+    current_retry_count: int
+    """of the job that holds the key."""
+    blocked_duration: timedelta | None
+    """how long that job has blocked the others; None if it does not. In the list of paused keys,
+    only if it has failed or awaits a retry.
+    """
+    is_paused: bool
+    paused_at: datetime | None
+    waiting_count: int | None
+    """the jobs behind it. Among the busiest keys, 1,000 or more is an estimate; among the paused,
+    None.
     """
 
 
@@ -820,17 +805,6 @@ class LiveStat:
     under a limit or in a paused queue does. A wait for a key counts once retention has removed
     the job before it.
     """
-
-
-@dataclass(frozen=True, slots=True)
-class PausedKeyInfo:
-    """A paused key, and when it was paused."""
-
-    __module__ = "pgbaton.models"
-
-    queue: str
-    singleton_key: str
-    paused_at: datetime
 
 
 @dataclass(frozen=True, slots=True)
@@ -971,22 +945,6 @@ class QueueStat:
     """the age of the next claimable job; None if there is none."""
     ready_wait: timedelta | None
     """as in live_stats."""
-
-
-@dataclass(frozen=True, slots=True)
-class RetryCause:
-    """A group of jobs of a queue that are being retried after errors that differ only in ids and
-    numbers.
-    """
-
-    __module__ = "pgbaton.models"
-
-    queue: str
-    cause: str
-    jobs: int
-    last_failed_at: datetime
-    last_error: str | None
-    """the first 1,000 characters of the latest."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -188,7 +188,7 @@ def test_results_are_those_of_psycopg(over: Any, dsn: str, admin: Client) -> Non
             {id: await client.get_job(id) for id in [one, *batch]},
             queues=await client.list_queues(),
             stats=await client.queue_stats(),
-            fifo=await client.fifo_stats(),
+            fifo=await client.list_keys(),
             waits=await client.two_phase_backoff(),
             nothing=await client.kv_get(["nothing"]),
             known=await client.job_id_of("fifo", "d"),

@@ -94,7 +94,7 @@ def test_a_locked_key_is_not_called_free(run, client, dsn):
         said = run("key", "show", "orders", "k").stderr
         assert "key k is locked" in said
         assert str(producer.info.backend_pid) in said
-        assert run.json("key", "show", "orders", "k")["why_locked"]
+        assert run.json("key", "show", "orders", "k")["key"]["why_locked"]
         producer.rollback()
     assert "key k is free" in run("key", "show", "orders", "k").stderr
 

@@ -269,7 +269,7 @@ SENT: dict[str, tuple[type[psycopg.Error], Call]] = {
         pg.NullValueNotAllowed,
         lambda c: c.kv_list(None),  # type: ignore[arg-type]
     ),
-    "unknown queue of keys": (UnknownQueue, lambda c: c.fifo_stats("nope")),
+    "unknown queue of keys": (UnknownQueue, lambda c: c.list_keys("nope")),
     "four fields of cron": (
         pg.InvalidParameterValue,
         lambda c: c.create_schedule("a", "mail", "* * * *"),

@@ -34,7 +34,7 @@ SIGNATURES = """
 """
 ONLY_IN_PYTHON = {
     **{name: ["tenant"] for name in ("enqueue_job", "enqueue_batch", "publish")},
-    **{name: ["max_calls"] for name in ("find_jobs", "find_blocked_keys")},
+    "find_jobs": ["max_calls"],
     "act_on_jobs": ["max_calls", "on_progress"],
 }
 OTHER_MAJORS = {b.major: b for b in find_bindirs() if b.major != default_bindir().major}

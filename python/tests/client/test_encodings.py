@@ -142,7 +142,7 @@ def test_a_key_that_is_not_valid_utf_8(client: Client, database: tuple[str, str]
         call = b"select pgbaton.enqueue_job('" + queue + b"', singleton_key => '\xe4')"
         if encoding == "LATIN1":
             conn.execute(call)
-            assert [stat.singleton_key for stat in client.fifo_stats(WORDS)] == ["ä"]
+            assert [stat.singleton_key for stat in client.list_keys(WORDS)] == ["ä"]
         else:
             with pytest.raises(pg.CharacterNotInRepertoire):
                 conn.execute(call)

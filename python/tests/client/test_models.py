@@ -8,8 +8,8 @@ import pytest
 
 from pgbaton import (
     BlockedKey,
-    FifoStat,
     JobState,
+    ListedKey,
     OnExhausted,
     QueuePolicy,
     Verdict,
@@ -44,8 +44,8 @@ def test_enums_are_read_from_their_binary_and_their_text_form(state: object) -> 
 
 @pytest.mark.parametrize(("sent", "read"), [(b"failed", JobState.FAILED), (None, None)])
 def test_an_enum_may_be_missing(sent: bytes | None, read: JobState | None) -> None:
-    names = list(FifoStat.__annotations__)
-    [row] = read_rows(FifoStat, names, [tuple(sent if n == "current_state" else 1 for n in names)])
+    names = list(ListedKey.__annotations__)
+    [row] = read_rows(ListedKey, names, [tuple(sent if n == "current_state" else 1 for n in names)])
     assert row.current_state is read
 
 

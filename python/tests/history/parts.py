@@ -584,7 +584,7 @@ class Operator:
         self.caller.call(
             "blocked_keys", "select count(*) from pgbaton.blocked_keys(null, true)", None
         )
-        self.caller.call("fifo_stats", "select count(*) from pgbaton.fifo_stats()", None)
+        self.caller.call("list_keys", "select count(*) from pgbaton.list_keys()", None)
 
 
 class Keeper:

@@ -28,7 +28,7 @@ def test_the_tour_calls_every_part_of_the_contract() -> None:
         "enqueue_job", "enqueue_batch", "enqueue_jobs", "claim_job_batch", "complete_job",
         "fail_job", "release_jobs", "blocked_keys", "retry_job", "skip_job", "report_progress",
         "cancel_jobs", "acknowledge_cancellation", "delete_jobs", "list_dead_jobs",
-        "requeue_dead_job", "purge_dead_jobs", "kv_list", "subscribe", "publish", "fifo_stats",
+        "requeue_dead_job", "purge_dead_jobs", "kv_list", "subscribe", "publish", "list_keys",
         "create_schedule", "grant_queue", "why_not_running", "health", "run_maintenance",
         "queue_stats", "wait_for_jobs", "mark_worker_unresponsive",
     } <= called  # fmt: skip

@@ -31,7 +31,7 @@ HOT_CALLS = {
 }
 STATISTICS = {
     "queue_stats": "select pgbaton.queue_stats()",
-    "fifo_stats": "select pgbaton.fifo_stats('q')",
+    "list_keys": "select pgbaton.list_keys('q')",
     "get_job_stats": "select pgbaton.get_job_stats()",
 }
 

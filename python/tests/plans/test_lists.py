@@ -25,7 +25,6 @@ WAITING = {
     "cancel_jobs": "select pgbaton.cancel_jobs(job_ids => %(ids)s)",
     "first_deliveries": "select pgbaton.first_deliveries(%(queue)s, %(ids)s)",
     "job_statuses": "select pgbaton.job_statuses(%(ids)s)",
-    "list_blocked_keys": "select pgbaton.list_blocked_keys(%(ids)s)",
     "retry_first": "select pgbaton.retry_first(%(queue)s, %(ids)s)",
     "spark_take_up": "select pgbaton.spark_take_up(%(queue)s, %(ids)s, 'map_rows:0123456789abcdef')",  # noqa: E501
     "report_leftovers": (

@@ -1,13 +1,14 @@
 -- A finding for each of the ten queues with the most retries, or for a tenant in it whose attempts all fail.
--- causes: the rows of retry_causes. attempts: the _recent_attempts.
-create or replace function pgbaton._find_retries(
-    causes pgbaton.retry_cause[], attempts pgbaton.attempt_sample[], at timestamptz
-)
+-- queue_ids: null for all queues. attempts: the _recent_attempts.
+create or replace function pgbaton._find_retries(queue_ids integer[], attempts pgbaton.attempt_sample[], at timestamptz)
 returns setof pgbaton.finding
 language plpgsql stable
 as $$
 declare
-    v_failed constant pgbaton.attempt_sample[] := case when causes <> '{}' then
+    v_causes constant pgbaton.failure_cause[] := array(
+        select c from pgbaton._failure_causes(queue_ids, 'retry', null, at) as c
+    );
+    v_failed constant pgbaton.attempt_sample[] := case when v_causes <> '{}' then
         array(select a from unnest(attempts) as a where a.outcome = 'failed')
     end;
     v_queue record;
@@ -17,12 +18,12 @@ declare
 begin
     for v_queue in
         select
-            c.queue, sum(c.jobs)::bigint as jobs, max(c.last_failed_at) as last_at,
+            c.queues[1] as queue, sum(c.jobs)::bigint as jobs, max(c.last_failed_at) as last_at,
             (array_agg(coalesce(c.last_error, c.cause) order by c.jobs desc, c.cause))[1] as error,
             bool_or(pgbaton._is_overload(c.last_error)) as has_overload,
-            (select q.id from pgbaton.queue as q where q.name = c.queue) as id
-        from unnest(causes) as c
-        group by c.queue
+            (select q.id from pgbaton.queue as q where q.name = c.queues[1]) as id
+        from unnest(v_causes) as c
+        group by c.queues
         order by 2 desc, 1
         limit 10
     loop

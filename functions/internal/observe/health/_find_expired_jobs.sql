@@ -20,9 +20,9 @@ begin
     ) as q
     cross join lateral (
         select
-            sum(c.jobs) as jobs, min(c.first_expired_at) as since, max(c.last_expired_at) as last_at,
-            (array_agg(c.last_error order by c.last_expired_at desc))[1] as error
-        from pgbaton._expiry_causes(q.id, at - interval '24 hours', 1000) as c
+            sum(c.jobs) as jobs, min(c.first_failed_at) as since, max(c.last_failed_at) as last_at,
+            (array_agg(c.last_error order by c.last_failed_at desc))[1] as error
+        from pgbaton._failure_causes(array[q.id], 'expired', 1000, at) as c
         where c.last_error is not null
     ) as e
     left join lateral (

@@ -36,8 +36,6 @@ from pgbaton.models import (
     BlockedKey,
     CancelOutcome,
     DeadJob,
-    FailureCause,
-    PausedKeyInfo,
     ScheduleInfo,
     WaitCause,
 )
@@ -76,7 +74,13 @@ class OperatorCalls(Caller):
         )
 
     async def blocked_keys(
-        self, queue: str | None = None, include_busy: bool | None = None
+        self,
+        queue: str | None = None,
+        include_busy: bool | None = None,
+        key_part: str | None = None,
+        max_rows: int | None = None,
+        after_since: datetime | None = None,
+        after_job_id: int | None = None,
     ) -> list[BlockedKey]:
         """Keys of a queue (None for all) that are held by a job that failed or awaits a retry,
         longest blocked first: the job, since when, its attempts and error, how many jobs wait
@@ -85,22 +89,36 @@ class OperatorCalls(Caller):
         blocked_since: its last failure, so a job with several attempts has held the key for
         longer.
 
-        Reads the holders of all keys of the queue, and the jobs waiting behind those that it
-        returns; get_blocked_keys reads only failed jobs.
+        Reads the retries of the queues that have keys, their dead letters until the page is
+        full, and the jobs waiting behind the keys that it returns.
 
-        Raises UnknownQueue.
+        Raises UnknownQueue or psycopg.errors.InvalidParameterValue.
 
         Args:
             queue (str): only this queue; None for all.
-            include_busy (bool): also lists keys whose job is running or about to run. Default
-                false.
+            include_busy (bool): also lists keys whose job is running or about to run, and reads
+                the holders of all keys. Default false.
+            key_part (str): only keys that contain this text.
+            max_rows (int): the most keys to return, up to 1,000; None for all. With it, a
+                waiting_count of 1,000 or more is a lower bound.
+            after_since (datetime): blocked_since and job_id of the last row of the previous
+                page. It needs a time zone.
+            after_job_id (int): blocked_since and job_id of the last row of the previous page.
 
         Returns:
             list[BlockedKey]: with the fields queue, singleton_key, job_id, state, blocked_since,
                 attempts, last_error, waiting_count, next_run_at.
         """
         return await self._rows(
-            BlockedKey, "blocked_keys", {}, queue=text(queue), include_busy=boolean(include_busy)
+            BlockedKey,
+            "blocked_keys",
+            {},
+            queue=text(queue),
+            include_busy=boolean(include_busy),
+            key_part=text(key_part),
+            max_rows=integer(max_rows),
+            after_since=instant(after_since),
+            after_job_id=integer(after_job_id),
         )
 
     async def cancel_jobs(
@@ -361,29 +379,6 @@ class OperatorCalls(Caller):
             bool, "erase_row", {"queue": text(queue), "row_id": texts(row_id)}, force=boolean(force)
         )
 
-    async def failure_causes(
-        self, queue: str | None = None, max_jobs: int | None = None
-    ) -> list[FailureCause]:
-        """The dead letters of a queue (None: of all), grouped by cause, the most frequent first.
-
-        A cause is the start of the last error with # for each number, UUID, email address and
-        word that contains a digit. Pass it as the filter key cause to find_jobs or act_on_jobs.
-        Reads the latest max_jobs dead letters of each queue.
-
-        Raises UnknownQueue, NotPermitted or psycopg.errors.InvalidParameterValue.
-
-        Args:
-            queue (str): only this queue; None for all.
-            max_jobs (int): how many of the latest to group, up to 1,000,000. Default 100000.
-
-        Returns:
-            list[FailureCause]: with the fields cause, jobs, blocked_keys, queues,
-                first_failed_at, last_failed_at, last_job_id, last_error.
-        """
-        return await self._rows(
-            FailureCause, "failure_causes", {}, queue=text(queue), max_jobs=integer(max_jobs)
-        )
-
     async def get_blocked_keys(self, queue: str) -> list[str]:
         """Keys of a FIFO queue that are held by a failed job, sorted; retry_job, skip_job or
         delete_job unblocks them.
@@ -464,24 +459,6 @@ class OperatorCalls(Caller):
             before_id=integer(before_id),
         )
 
-    async def list_blocked_keys(self, job_ids: Iterable[int]) -> list[BlockedKey]:
-        """The keys that these jobs block, in the given order, with the columns of blocked_keys;
-        jobs that block no key are omitted.
-
-        Use it with the ids from find_blocked_keys. At most 1,000 rows of waiting jobs are
-        counted for each key, so a waiting_count of 1,000 or more is a lower bound.
-
-        Raises psycopg.errors.NullValueNotAllowed or psycopg.errors.ArraySubscriptError.
-
-        Args:
-            job_ids (Iterable[int]): the jobs' ids.
-
-        Returns:
-            list[BlockedKey]: with the fields queue, singleton_key, job_id, state, blocked_since,
-                attempts, last_error, waiting_count, next_run_at.
-        """
-        return await self._rows(BlockedKey, "list_blocked_keys", {"job_ids": integers(job_ids)})
-
     async def list_dead_jobs(
         self, queue: str | None = None, max_rows: int | None = None, row_offset: int | None = None
     ) -> list[DeadJob]:
@@ -507,33 +484,6 @@ class OperatorCalls(Caller):
             queue=text(queue),
             max_rows=integer(max_rows),
             row_offset=integer(row_offset),
-        )
-
-    async def list_paused_keys(
-        self, queue: str | None = None, max_rows: int | None = None, after_key: str | None = None
-    ) -> list[PausedKeyInfo]:
-        """The keys of a queue (None for all) that were paused with pause_key, ordered by queue and
-        key, up to max_rows (at most 1,000).
-
-        resume_key resumes them.
-
-        Raises UnknownQueue, NotPermitted or psycopg.errors.InvalidParameterValue.
-
-        Args:
-            queue (str): only this queue; None for all.
-            max_rows (int): the most rows to return. Default 100.
-            after_key (str): the last key of the previous page; requires queue.
-
-        Returns:
-            list[PausedKeyInfo]: with the fields queue, singleton_key, paused_at.
-        """
-        return await self._rows(
-            PausedKeyInfo,
-            "list_paused_keys",
-            {},
-            queue=text(queue),
-            max_rows=integer(max_rows),
-            after_key=text(after_key),
         )
 
     async def list_schedules(self) -> list[ScheduleInfo]:

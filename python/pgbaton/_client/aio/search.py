@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from datetime import datetime
 from itertools import count
 
 from pgbaton._client.aio.caller import Caller
 from pgbaton._serde.arguments import (
-    Argument,
     JobSearch,
     boolean,
     instant,
@@ -21,7 +20,6 @@ from pgbaton._serde.arguments import (
 from pgbaton.models import FoundJobs, JobActions
 
 READ_STEP = 10_000
-KEY_STEP = 1000
 WRITE_STEP = 500
 """Small, so that locks are held only briefly."""
 
@@ -60,51 +58,12 @@ class SearchCalls(Caller):
             FoundJobs: with the fields job_ids, next_after. The latter is None at the end.
         """
         given = {"filter": job_filter(filter), "oldest_first": boolean(oldest_first)}
-        return await self._find("find_jobs", given, READ_STEP, max_rows, after, max_calls)
-
-    async def find_blocked_keys(
-        self,
-        queue: str | None = None,
-        key_part: str | None = None,
-        max_rows: int | None = None,
-        after: str | None = None,
-        *,
-        max_calls: int | None = None,
-    ) -> FoundJobs:
-        """Ids of the jobs that block a key, for list_blocked_keys.
-
-        Failed jobs come first, longest blocked first, then those that await a retry, soonest first.
-
-        Raises UnknownQueue or psycopg.errors.InvalidParameterValue.
-
-        Args:
-            queue (str): only this queue; None for all.
-            key_part (str): only keys that contain this text.
-            max_rows (int): the most jobs to return. Default all.
-            after (str): next_after of an earlier search with the same arguments.
-            max_calls (int): as for find_jobs.
-
-        Returns:
-            FoundJobs: with the fields job_ids, next_after. The latter is None at the end.
-        """
-        given = {"queue": text(queue), "key_part": text(key_part)}
-        return await self._find("find_blocked_keys", given, KEY_STEP, max_rows, after, max_calls)
-
-    async def _find(
-        self,
-        function: str,
-        given: Mapping[str, Argument],
-        step: int,
-        max_rows: int | None,
-        after: str | None,
-        max_calls: int | None,
-    ) -> FoundJobs:
         wanted, last_call = _bound(max_rows), _bound(max_calls)
         job_ids: list[int] = []
         for calls in count(1):
-            size = integer(int(min(wanted - len(job_ids), step)))
+            size = integer(int(min(wanted - len(job_ids), READ_STEP)))
             page = await self._row(
-                FoundJobs, function, {}, **given, max_rows=size, after=text(after)
+                FoundJobs, "find_jobs", {}, **given, max_rows=size, after=text(after)
             )
             job_ids += page.job_ids
             after = page.next_after

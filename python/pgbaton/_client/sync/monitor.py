@@ -21,8 +21,7 @@ from pgbaton._serde.arguments import (
 )
 from pgbaton.models import (
     Alarm,
-    ExpiryCause,
-    FifoStat,
+    FailureCause,
     Finding,
     HealthCheck,
     JobAttempt,
@@ -32,17 +31,16 @@ from pgbaton.models import (
     JobStats,
     JobTotal,
     JobTypeStats,
-    KeyBacklog,
     KeyInfo,
     KvEntry,
     ListedJob,
+    ListedKey,
     ListedTenantFailures,
     LiveStat,
     PayloadChange,
     QueueHistoryPoint,
     QueueInfo,
     QueueStat,
-    RetryCause,
     RunnableCount,
     SlotUsage,
     TenantInfo,
@@ -79,29 +77,6 @@ class MonitorCalls(Caller):
         """
         return self._rows(Alarm, "alarms", {})
 
-    def busiest_keys(self, queue: str, max_rows: int | None = None) -> list[KeyBacklog]:
-        """The keys of a queue with the most waiting jobs, the largest backlog first, up to max_rows
-        (at most 100).
-
-        Reads a sample of about 500 pages to choose them, so in a large backlog it can miss a key
-        with a small share, and counts of 1,000 or more are estimates. fifo_stats is exact and
-        reads all live jobs.
-
-        Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed or
-        psycopg.errors.InvalidParameterValue.
-
-        Args:
-            queue (str): the queue's name.
-            max_rows (int): the most rows to return. Default 10.
-
-        Returns:
-            list[KeyBacklog]: with the fields singleton_key, waiting_count, holder_id,
-                holder_state.
-        """
-        return self._rows(
-            KeyBacklog, "busiest_keys", {"queue": text(queue)}, max_rows=integer(max_rows)
-        )
-
     def estimate_live_stats(self, queue: str | None = None) -> list[LiveStat]:
         """live_stats at a bounded cost.
 
@@ -121,53 +96,47 @@ class MonitorCalls(Caller):
         """
         return self._rows(LiveStat, "estimate_live_stats", {}, queue=text(queue))
 
-    def expiry_causes(
-        self, queue: str | None = None, max_jobs: int | None = None
-    ) -> list[ExpiryCause]:
-        """The jobs of each queue (or the named one) that expired after an attempt in the last day,
-        grouped by cause as in failure_causes, the most frequent first.
+    def failure_causes(
+        self, queue: str | None = None, max_jobs: int | None = None, state: str | None = None
+    ) -> list[FailureCause]:
+        """The jobs of a queue (None: of all) that had an error, grouped by cause, the most frequent
+        first.
 
-        last_error is that of last_job_id; None if it only snoozed, or is deleted.
+        A cause is the start of the last error with # for each number, UUID, email address and
+        word that contains a digit. Pass it as the filter key cause to find_jobs or act_on_jobs.
+        Reads the latest max_jobs such jobs of each queue or, for retries, a sample of the live
+        jobs and the latest 1,000 failed attempts.
 
         Raises UnknownQueue, NotPermitted or psycopg.errors.InvalidParameterValue.
 
         Args:
             queue (str): only this queue; None for all.
-            max_jobs (int): it reads this many of the latest of each queue, up to 1,000,000.
-                Default 1000.
+            max_jobs (int): how many of the latest dead letters or expired jobs to group, up to
+                1,000,000. Default 100000.
+            state (str): failed for dead letters, which only an operator may ask for; retry for
+                jobs that wait for a retry or are running one because an attempt failed, crashed
+                or lost its lease; or expired for jobs that expired after an attempt in the last
+                day. The last two have separate rows for each queue. Above 500 retries in a
+                queue, or behind 10,000 ready jobs, their counts are estimates. Default failed.
 
         Returns:
-            list[ExpiryCause]: with the fields queue, cause, jobs, first_expired_at,
-                last_expired_at, last_job_id, last_error.
+            list[FailureCause]: with the fields cause, jobs, blocked_keys, queues,
+                first_failed_at, last_failed_at, last_job_id, last_error.
         """
         return self._rows(
-            ExpiryCause, "expiry_causes", {}, queue=text(queue), max_jobs=integer(max_jobs)
+            FailureCause,
+            "failure_causes",
+            {},
+            queue=text(queue),
+            max_jobs=integer(max_jobs),
+            state=text(state),
         )
-
-    def fifo_stats(self, queue: str | None = None) -> list[FifoStat]:
-        """One row for each key of the FIFO queues (or of the named one): its number of jobs, the
-        job that holds it, that job's retries, and how long it has blocked the others (None if it
-        does not).
-
-        Ordered by queue, and then the largest backlog first. Reads all live jobs with keys;
-        live_stats counts by queue, and blocked_keys lists only blocked keys.
-
-        Raises UnknownQueue.
-
-        Args:
-            queue (str): only this queue; None for all.
-
-        Returns:
-            list[FifoStat]: with the fields queue, singleton_key, queue_depth, current_job_id,
-                current_state, current_retry_count, blocked_duration, is_paused.
-        """
-        return self._rows(FifoStat, "fifo_stats", {}, queue=text(queue))
 
     def findings(self, queue: str | None = None, with_checks: bool | None = None) -> list[Finding]:
         """What is wrong with all queues and the server, or with one queue: the most urgent problem
         first.
 
-        It covers health() and retry_causes(), and reads what they read, a sample of the last two
+        It covers health() and the retries, and reads what they read, a sample of the last two
         weeks' attempts and the latest changes. docs/monitoring.md lists the kinds.
 
         severity: critical if work has stopped or is being lost, warning if it needs a look, and
@@ -271,7 +240,7 @@ class MonitorCalls(Caller):
 
         Returns:
             KeyInfo: with the fields queue, singleton_key, policy, paused_at, holder_id,
-                waiting_count, waiting_ids.
+                waiting_count, waiting_ids, why_locked.
         """
         return self._row(
             KeyInfo,
@@ -542,6 +511,46 @@ class MonitorCalls(Caller):
             with_preview=boolean(with_preview),
         )
 
+    def list_keys(
+        self,
+        queue: str | None = None,
+        which: str | None = None,
+        max_rows: int | None = None,
+        after_key: str | None = None,
+    ) -> list[ListedKey]:
+        """The keys of a queue (None for all) with their backlogs, holders and pauses, the largest
+        backlog first.
+
+        Paused keys are ordered by queue and key. blocked_keys lists the blocked ones, with their
+        errors.
+
+        Raises UnknownQueue, NotPermitted or psycopg.errors.InvalidParameterValue.
+
+        Args:
+            queue (str): only this queue; None for all.
+            which (str): all for the keys of FIFO queues that have live jobs; it reads all live
+                jobs with keys. Or busiest for the keys of one queue with the most waiting jobs,
+                up to 100; it reads a sample of about 500 pages, so in a large backlog it can
+                miss a key with a small share. Or paused for the keys that were paused with
+                pause_key, which only an operator may ask for. Default all.
+            max_rows (int): the most keys to return; None for all.
+            after_key (str): the last key of the previous page of paused keys; requires queue.
+
+        Returns:
+            list[ListedKey]: with the fields queue, singleton_key, queue_depth, current_job_id,
+                current_state, current_retry_count, blocked_duration, is_paused, paused_at,
+                waiting_count.
+        """
+        return self._rows(
+            ListedKey,
+            "list_keys",
+            {},
+            queue=text(queue),
+            which=text(which),
+            max_rows=integer(max_rows),
+            after_key=text(after_key),
+        )
+
     def list_tenant_failures(
         self,
         queue: str,
@@ -751,25 +760,6 @@ class MonitorCalls(Caller):
         """
         return self._rows(QueueStat, "queue_stats", {}, queue=text(queue))
 
-    def retry_causes(self, queue: str | None = None) -> list[RetryCause]:
-        """Why attempts are failing: the jobs of a queue (None: of all) that wait for a retry or are
-        running one because an attempt failed, crashed or lost its lease, grouped by queue and by
-        cause as in failure_causes, the most frequent first.
-
-        Jobs that were snoozed, released or retried by an operator do not count. Above 500
-        retries in a queue, or behind 10,000 ready jobs, the counts are estimated from a random
-        sample. Reads what estimate_live_stats reads, and the latest 1,000 failed attempts.
-
-        Raises UnknownQueue or NotPermitted.
-
-        Args:
-            queue (str): only this queue; None for all.
-
-        Returns:
-            list[RetryCause]: with the fields queue, cause, jobs, last_failed_at, last_error.
-        """
-        return self._rows(RetryCause, "retry_causes", {}, queue=text(queue))
-
     def runnable_jobs(
         self, queue: str | None = None, most: int | None = None
     ) -> list[RunnableCount]:
@@ -851,33 +841,6 @@ class MonitorCalls(Caller):
                 queues; None for a queue-restricted role.
         """
         answer: int | None = self._value(unchanged, "wake_ups", {})
-        return answer
-
-    def why_key_locked(self, queue: str, singleton_key: Name) -> str | None:
-        """Names the open transaction that has locked a key, so that other enqueues for it wait, and
-        the sessions that wait for that transaction; None if there is none.
-
-        The lock of a key that is new or was idle cannot be seen before its commit: then the
-        answer names the queue's open producers, and says that they may have it. Takes no lock
-        itself.
-
-        Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed or
-        psycopg.errors.InvalidParameterValue.
-
-        Args:
-            queue (str): the queue's name.
-            singleton_key (Name): the key.
-
-        Returns:
-            str | None: names the open transaction that has locked a key, so that other enqueues
-                for it wait, and the sessions that wait for that transaction; None if there is
-                none.
-        """
-        answer: str | None = self._value(
-            unchanged,
-            "why_key_locked",
-            {"queue": text(queue), "singleton_key": name_text(singleton_key)},
-        )
         return answer
 
     def worker_stats(

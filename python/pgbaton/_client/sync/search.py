@@ -4,13 +4,12 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from datetime import datetime
 from itertools import count
 
 from pgbaton._client.sync.caller import Caller
 from pgbaton._serde.arguments import (
-    Argument,
     JobSearch,
     boolean,
     instant,
@@ -22,7 +21,6 @@ from pgbaton._serde.arguments import (
 from pgbaton.models import FoundJobs, JobActions
 
 READ_STEP = 10_000
-KEY_STEP = 1000
 WRITE_STEP = 500
 """Small, so that locks are held only briefly."""
 
@@ -61,50 +59,11 @@ class SearchCalls(Caller):
             FoundJobs: with the fields job_ids, next_after. The latter is None at the end.
         """
         given = {"filter": job_filter(filter), "oldest_first": boolean(oldest_first)}
-        return self._find("find_jobs", given, READ_STEP, max_rows, after, max_calls)
-
-    def find_blocked_keys(
-        self,
-        queue: str | None = None,
-        key_part: str | None = None,
-        max_rows: int | None = None,
-        after: str | None = None,
-        *,
-        max_calls: int | None = None,
-    ) -> FoundJobs:
-        """Ids of the jobs that block a key, for list_blocked_keys.
-
-        Failed jobs come first, longest blocked first, then those that await a retry, soonest first.
-
-        Raises UnknownQueue or psycopg.errors.InvalidParameterValue.
-
-        Args:
-            queue (str): only this queue; None for all.
-            key_part (str): only keys that contain this text.
-            max_rows (int): the most jobs to return. Default all.
-            after (str): next_after of an earlier search with the same arguments.
-            max_calls (int): as for find_jobs.
-
-        Returns:
-            FoundJobs: with the fields job_ids, next_after. The latter is None at the end.
-        """
-        given = {"queue": text(queue), "key_part": text(key_part)}
-        return self._find("find_blocked_keys", given, KEY_STEP, max_rows, after, max_calls)
-
-    def _find(
-        self,
-        function: str,
-        given: Mapping[str, Argument],
-        step: int,
-        max_rows: int | None,
-        after: str | None,
-        max_calls: int | None,
-    ) -> FoundJobs:
         wanted, last_call = _bound(max_rows), _bound(max_calls)
         job_ids: list[int] = []
         for calls in count(1):
-            size = integer(int(min(wanted - len(job_ids), step)))
-            page = self._row(FoundJobs, function, {}, **given, max_rows=size, after=text(after))
+            size = integer(int(min(wanted - len(job_ids), READ_STEP)))
+            page = self._row(FoundJobs, "find_jobs", {}, **given, max_rows=size, after=text(after))
             job_ids += page.job_ids
             after = page.next_after
             if after is None or len(job_ids) >= wanted or calls >= last_call:

@@ -27,7 +27,7 @@ function searchOf({ job_type: type, states, worker_id: worker, singleton_key: ke
 const JOBS = { expired: "Expired jobs", retry: "Retrying jobs", "retry,failed": "Failing jobs" };
 const jobsLink = (filter) => may("find_jobs", filter.queue) && named(searchLink(searchOf(filter), JOBS[filter.states?.join()] ?? "Show jobs"), filter.queue);
 const jobLink = ({ job_id: id }, { queue }) => may("find_jobs", queue) && el("a", { href: `#job/${id}` }, `Job ${id}`);
-const blockedLink = (word) => (_, { queue }) => may("find_blocked_keys", queue) && link("find_blocked_keys", word, "blocked", queue);
+const blockedLink = (word) => (_, { queue }) => may("blocked_keys", queue) && link("blocked_keys", word, "blocked", queue);
 const onJob = (name) => (given, finding) => [jobLink(given, finding), ...jobButtons({ queue: finding.queue, ...given }, null, [name])];
 
 // By action. Each takes its arguments, the finding, and a function that returns the latest picture.
@@ -39,13 +39,11 @@ const ACTIONS = {
   blocked_keys: blockedLink("Blocked keys"),
   cancel_jobs: ({ job_ids: [id] }, finding) => onJob("cancel")({ job_id: id }, finding),
   change_priority: onJob("priority"),
-  expiry_causes: ({ queue }) => jobsLink({ queue, states: ["expired"] }),
   failure_causes: (_, { queue }) => may("list_dead_jobs", queue) && link("list_dead_jobs", "Dead letters", "dead", queue),
   find_jobs: ({ filter }) => jobsLink(filter),
   get_job: jobLink,
   get_key: ({ queue, singleton_key: key }) => may("find_jobs", queue) && link("find_jobs", "Key", "key", queue, key),
   job_type_stats: ({ queue }, { subject }) => link("job_type_stats", "Figures by type", "types", queue, subject.busy_job_type ?? subject.job_type),
-  list_paused_keys: blockedLink("Paused keys"),
   list_schedules: () => link("list_schedules", "Schedules", "schedules"),
   list_workers: () => link("list_workers", "Workers", "workers"),
   mark_worker_unresponsive: ({ worker_id: id }, _, latest) => releaseButton(() => latest().workers.rows?.find((worker) => worker.worker_id === id)),

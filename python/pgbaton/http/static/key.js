@@ -93,7 +93,7 @@ function fill(where, data, make) {
 
 function draw(view) {
   if (view !== shown) return;
-  const { key, holder, attempts, waiting, locked, causes = [] } = view.live;
+  const { key, holder, attempts, waiting, causes = [] } = view.live;
   const isPaused = key.paused_at !== null;
   const status = holder === null ? (key.waiting_count > 0 ? "Waiting" : "No holder")
     : holder.state === "failed" ? "Blocked" : groupTitle(holder.state);
@@ -102,7 +102,7 @@ function draw(view) {
     el("span", { class: `badge ${holder?.state ?? ""}` }, status), " ", queueLink(key.queue), ` · ${key.policy} · ${count}`,
     ...(isPaused ? [" · paused ", timeOf(key.paused_at)] : []),
   ]);
-  fill($("#key-locked"), locked, () => [locked]);
+  fill($("#key-locked"), key.why_locked, () => [key.why_locked]);
   // The timeline shows the state of the first job, and has the buttons of the holder and the key.
   const first = lineOf(view.live)[0];
   const isFirst = (cause) => String(cause.job_id) === String(first?.id);

@@ -4,13 +4,13 @@ import { askJson, may, queryOf } from "./gateway.js";
 import { jobButtons, offerBulk, pauseKeyButton } from "./acts.js";
 import { stateName } from "./states.js";
 
-const MANY = 1000; // From here on list_blocked_keys may not count all that wait.
+const MANY = 1000; // From here on blocked_keys may not count all that wait.
 // The gateway sends no more of them (MOST_PAUSED, MOST_BLOCKED_JOBS).
 const MOST_PAUSED = 1000;
 const MOST_WAITING = 100;
 // Where the pages begin that lead here, the one shown last.
-let places = [""];
-let nextAfter = null;
+let places = [{}];
+let hasMore = false;
 let rows = [];
 let queues = [];
 let paused = new Set(); // queue and key
@@ -20,26 +20,26 @@ const nameOf = (key) => `${key.queue}\n${key.singleton_key}`;
 export async function loadBlocked() {
   const isLast = turn();
   const section = $("#blocked");
-  const wanted = queryOf({ queue: $("#blocked-queue").value, key: $("#blocked-key").value, after: places.at(-1) });
+  const wanted = queryOf({ queue: $("#blocked-queue").value, key: $("#blocked-key").value, ...places.at(-1) });
   try {
     const found = await askJson(`ui/blocked?${wanted}`);
     if (!isLast()) return;
-    if (found.rows.length === 0 && found.next_after === null && places.length > 1) {
-      places = [""];
+    if (found.rows.length === 0 && places.length > 1) {
+      places = [{}];
       return loadBlocked();
     }
-    ({ rows, next_after: nextAfter } = found);
+    ({ rows, has_more: hasMore } = found);
     note(section, said());
   } catch (error) {
     if (!isLast()) return;
-    [rows, nextAfter] = [[], null];
+    [rows, hasMore] = [[], false];
     note(section, error.message, true);
   }
   setText($("#blocked-page"), `page ${number(places.length)}`);
   countBlocked();
   offerAll();
   $("#blocked-before").disabled = places.length === 1;
-  $("#blocked-next").disabled = nextAfter === null;
+  $("#blocked-next").disabled = !hasMore;
   showBlocked();
   await loadPaused(isLast);
   await loadBlockedJobs(isLast);
@@ -50,7 +50,7 @@ export function countBlocked(latest = queues) {
   queues = latest;
   const chosen = $("#blocked-queue").value;
   const total = queues.reduce((sum, queue) => sum + (chosen === "" || queue.queue === chosen ? queue.blocked_keys : 0), 0);
-  const isWhole = nextAfter === null && places.length === 1;
+  const isWhole = !hasMore && places.length === 1;
   const count = isWhole ? rows.length : $("#blocked-key").value === "" ? total : 0;
   setText($("#blocked-title .count"), count === 0 ? "" : counted(count));
 }
@@ -64,9 +64,8 @@ function offerAll() {
 }
 
 function said() {
-  if (nextAfter !== null && rows.length === 0) return "None found yet. Next continues the search.";
   if (rows.length === 0) return "No key is blocked.";
-  return nextAfter === null && places.length > 1 ? "These are the last ones." : "";
+  return !hasMore && places.length > 1 ? "These are the last ones." : "";
 }
 
 export function showBlocked() {
@@ -119,7 +118,7 @@ function countUpTo(section, rows, most, nothing = "") {
 
 async function loadPaused(isLast) {
   const section = $("#paused");
-  section.hidden = $("#blocked").hidden || !may("list_paused_keys");
+  section.hidden = $("#blocked").hidden || !may("blocked_keys");
   if (section.hidden) return;
   try {
     const found = await askJson(`ui/paused?${queryOf({ queue: $("#blocked-queue").value })}`);
@@ -177,12 +176,12 @@ function makeBlockedJob(job) {
 export function startKeys() {
   const restart = () => {
     $("#blocked-bulk").hidden = true; // it is about the keys that are still shown
-    places = [""];
+    places = [{}];
     const loaded = loadBlocked();
     for (const section of ["#blocked", "#paused"]) whileLoading($(section), loaded);
   };
   $("#blocked-queue").addEventListener("change", restart);
   $("#blocked-key").addEventListener("input", restart);
   $("#blocked-before").addEventListener("click", () => { places.pop(); loadBlocked(); });
-  $("#blocked-next").addEventListener("click", () => { places.push(nextAfter); loadBlocked(); });
+  $("#blocked-next").addEventListener("click", () => { places.push({ since: rows.at(-1).blocked_since, job: rows.at(-1).job_id }); loadBlocked(); });
 }

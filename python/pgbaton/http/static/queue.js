@@ -122,10 +122,10 @@ function showChanges(marks, hasMore) {
 function showKeys(keys) {
   $("#queue-keys p").hidden = keys.length > 0;
   keepRows(
-    $("#queue-keys table"), keys, (key) => JSON.stringify([queue, key.singleton_key, key.holder_id, key.holder_state]),
+    $("#queue-keys table"), keys, (key) => JSON.stringify([queue, key.singleton_key, key.current_job_id, key.current_state]),
     (key) => el(
       "tr", {}, el("th", { scope: "row" }, keyLink(queue, key.singleton_key)), el("td", { class: "number" }),
-      el("td", {}, key.holder_id === null ? null : el("div", {}, jobLink(key.holder_id), " ", stateBadge({ state: key.holder_state }))),
+      el("td", {}, key.current_job_id === null ? null : el("div", {}, jobLink(key.current_job_id), " ", stateBadge({ state: key.current_state }))),
     ),
     (row, key) => setText(row.cells[1], `${key.waiting_count >= 1000 ? "~" : ""}${number(key.waiting_count)}`),
   );

@@ -247,7 +247,7 @@ def test_a_blocked_key_that_is_paused_says_so(page: Page, client: Client, orders
     line.get_by_role("button", name="Resume key").click()
     expect(line).not_to_contain_text("paused")
     expect(line.get_by_role("button", name="Pause key")).to_be_visible()
-    assert client.list_paused_keys(orders) == []
+    assert client.list_keys(orders, "paused") == []
 
 
 # Time -------------------------------------------------------------------------------------------

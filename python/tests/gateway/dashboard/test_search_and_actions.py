@@ -487,12 +487,12 @@ def test_a_key_is_paused(page: Page, client: Client, orders: str) -> None:
     row(page, "blocked", "slow").get_by_role("button", name="Pause key slow").click()
     paused = page.locator("#paused tbody tr").filter(has_text=orders)
     expect(paused).to_have_count(2)
-    assert [key.singleton_key for key in client.list_paused_keys(orders)] == ["broken", "slow"]
+    assert [key.singleton_key for key in client.list_keys(orders, "paused")] == ["broken", "slow"]
     paused.filter(has_text="slow").get_by_role("button", name="Resume key slow").click()
     expect(paused).to_have_count(1)
     show_job(page, job.id).get_by_role("button", name="Resume key broken").click()
     expect(said(page)).to_contain_text("Key broken is resumed")
-    assert client.list_paused_keys(orders) == []
+    assert client.list_keys(orders, "paused") == []
 
 
 @pytest.mark.slow

@@ -125,8 +125,9 @@ def test_a_search_for_blocked_keys_goes_to_the_end(client):
     while claimed := client.claim_job_batch("w", ["f"], batch_size=500):
         for job in claimed:
             client.fail_job(job.id, "no", job.lease_token, retryable=False)
-    assert sorted(client.find_blocked_keys().job_ids) == sorted(jobs)
-    assert client.find_blocked_keys("f", "k1099.", 1).job_ids == jobs[-1:]
+    assert sorted(key.job_id for key in client.blocked_keys()) == sorted(jobs)
+    [last] = client.blocked_keys("f", key_part="k1099.", max_rows=1)
+    assert last.job_id == jobs[-1]
 
 
 @pytest.mark.parametrize(

@@ -19,7 +19,7 @@ def queues(db: Session) -> None:
 
 
 def why(db: Session, queue: str = "q", key: str = "k") -> str:
-    return db.one("select pgbaton.why_key_locked(%s, %s)", queue, key)
+    return db.one("select why_locked from pgbaton.get_key(%s, %s)", queue, key)
 
 
 @pytest.mark.parametrize("key", ["known", "new", "newer than the snapshot"])
@@ -84,7 +84,7 @@ def why_without_statistics(db: Session, key: str = "k") -> str:
     try:
         db.rows(f"create role {role} in role pg_read_all_data")
         db.rows(f"grant execute on all functions in schema pgbaton to {role}")
-        db.rows(f"alter function pgbaton.why_key_locked owner to {role}")
+        db.rows(f"alter function pgbaton.get_key owner to {role}")
         return why(db, key=key)
     finally:
         db.rollback()
