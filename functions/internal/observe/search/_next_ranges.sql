@@ -25,7 +25,18 @@ begin
     elsif kind = 'failed' then
         return query select r.* from pgbaton._ranges_failed(queue_ids, place.at, place.id, most, oldest_first) as r;
     elsif kind = 'leased' then
-        return query select r.* from pgbaton._ranges_leased(v_start, most, oldest_first) as r
+        -- Reads all leased spans.
+        return query select r.*
+        from (
+            select
+                case when oldest_first then greatest(s.lo, v_start + 1) else s.lo end as lo,
+                case when oldest_first then s.hi else least(s.hi, v_start - 1) end,
+                s.day, s.queue_id, s.lane_id, s.state, true, s.worker_id, s.changed_at
+            from pgbaton.held_span as s
+            where case when oldest_first then s.hi > v_start else s.lo < v_start end
+            order by case when oldest_first then s.lo end, s.lo desc
+            limit most
+        ) as r
         where r.lo <= coalesce(bounds.last_id, r.lo);
     elsif filter @> '{"lost_lease": true}' then
         return query select r.*

@@ -12,7 +12,6 @@ declare
         pgbaton._day((filter ->> 'ended_before')::timestamptz), 'infinity'
     );
     v_bounds pgbaton.search_bounds;
-    v_stored record;
 begin
     v_bounds.first_day := v_first;
     v_bounds.last_day := v_last;
@@ -20,13 +19,34 @@ begin
     if v_first = '-infinity' and v_last = 'infinity' then
         return v_bounds;
     end if;
-    v_stored := pgbaton._history_id_range(v_first, v_last);
-    select
-        least(min(s.lo), v_stored.first_id, 9223372036854775807),
-        least(greatest(max(s.hi), v_stored.last_id, 0), v_bounds.last_id)
+    -- Ids rise with time only within a session, so this reads the first and last entry of every day of history.
+    with recursive stored as (
+        (
+            select h.day, h.lo from pgbaton.job_history as h
+            where h.day between v_first and v_last
+            order by h.day, h.lo
+            limit 1
+        )
+        union all
+        select n.day, n.lo
+        from stored as s
+        cross join lateral (
+            select h.day, h.lo from pgbaton.job_history as h
+            where h.day > s.day and h.day <= v_last
+            order by h.day, h.lo
+            limit 1
+        ) as n
+    )
+    select coalesce(min(e.lo), 9223372036854775807), least(coalesce(max(e.hi), 0), v_bounds.last_id)
     into v_bounds.first_id, v_bounds.last_id
-    from pgbaton.span as s
-    where s.day between v_first and v_last;
+    from (
+        select s.lo, (
+            select h.hi from pgbaton.job_history as h where h.day <= s.day order by h.day desc, h.lo desc limit 1
+        ) as hi
+        from stored as s
+        union all
+        select s.lo, s.hi from pgbaton.span as s where s.day between v_first and v_last
+    ) as e;
     return v_bounds;
 end;
 $$;
