@@ -356,6 +356,20 @@ begin
 end;
 $$;
 
+-- Failed attempts at these times, shared among 50 new jobs whose next attempt is far away.
+create or replace function tap.add_errors(queue text, times timestamptz[])
+returns void
+language plpgsql
+as $$
+declare
+    v_ids constant bigint[] := array(select pgbaton.enqueue_job(queue, delay => '1 year') from generate_series(1, 50));
+begin
+    insert into pgbaton.job_error (job_id, failed_at, day, attempt, worker_id, message, claimed_at)
+    select v_ids[1 + t.n % 50], t.at, t.at::date, 1 + t.n / 50, 'w', 'down', t.at
+    from unnest(times) with ordinality as t (at, n);
+end;
+$$;
+
 create or replace function tap.lost_attempts()
 returns bigint
 language plpgsql

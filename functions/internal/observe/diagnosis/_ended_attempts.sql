@@ -1,5 +1,6 @@
 -- The attempts of these queues that ended from since to just before until. Each source of _source_rows is read whole up
--- to 64 rows. The busier ones share max_rows, and are sampled beyond their share.
+-- to 64 rows. The busier ones share max_rows, and are sampled beyond their share. The failures of all queues are
+-- one source. If it is sampled, each queue's own jobs supply more, so that a busy queue hides those of no other.
 create or replace function pgbaton._ended_attempts(
     queue_ids integer[], since timestamptz, until timestamptz, max_rows integer
 )
@@ -30,25 +31,40 @@ begin
         cross join lateral pgbaton._sample_periods(s.source, s.id, since, until, greatest(
             64, max_rows / (select greatest(count(*), 1)::integer from sources as b where b.is_busy),
             -- These hold many job types.
-            case when s.job_type is null then max_rows / (
-                select count(*)::integer + 1 from sources as b where b.is_busy and b.job_type is null
-            ) end
+            case
+                when s.source = 'failed' then max_rows / 2
+                when s.job_type is null then
+                    max_rows / (select count(*)::integer + 1 from sources as b where b.is_busy and b.job_type is null)
+            end
         )) as p
+    ), own_failures as materialized (
+        select e.* from pgbaton._errors_of_queues(queue_ids, since, until, max_rows / 8) as e
+        where exists (select from periods as p where p.source = 'failed' and p.weight > 1)
     )
     select
-        l.queue_id, l.job_type, r.worker_id, r.outcome, r.lo, (r.hi - r.lo + 1) * p.weight, j.created_at,
-        case when p.source = 'history' then greatest(j.created_at, case when r.attempt <= 1 then r.run_at end) end,
-        case when p.source = 'history' then greatest(j.created_at, r.run_at) end, r.claimed_at, r.ended_at
-    from periods as p
-    cross join lateral (
-        select o.* from pgbaton._source_rows(p.source, p.id, p.starts_at, p.ends_at) as o limit p.row_limit
+        l.queue_id, l.job_type, r.worker_id, r.outcome, r.lo, (r.hi - r.lo + 1) * r.weight, j.created_at,
+        case when r.source = 'history' then greatest(j.created_at, case when r.attempt <= 1 then r.run_at end) end,
+        case when r.source = 'history' then greatest(j.created_at, r.run_at) end, r.claimed_at, r.ended_at
+    from (
+        select p.source, p.queue_id, p.job_type, p.weight, s.*
+        from periods as p
+        cross join lateral (
+            select o.* from pgbaton._source_rows(p.source, p.id, p.starts_at, p.ends_at) as o limit p.row_limit
+        ) as s
+        -- A failure that was found through its job stands for itself, and the sampled ones for all others.
+        where p.source <> 'failed' or (s.lo, s.attempt) not in (select f.job_id, f.attempt from own_failures as f)
+        union all
+        select
+            'failed', null, null, 1, f.job_id, f.job_id, 'failed', f.attempt, f.worker_id, null, f.claimed_at,
+            f.failed_at
+        from own_failures as f
     ) as r
     -- The last job of a span stands for all of them.
     cross join lateral (select o.created_at, o.lane_id from pgbaton.job as o where o.id = r.hi offset 0) as j
     cross join lateral (
-        select p.queue_id, p.job_type where p.job_type is not null
+        select r.queue_id, r.job_type where r.job_type is not null
         union all
-        select o.queue_id, o.job_type from pgbaton.lane as o where p.job_type is null and o.id = j.lane_id
+        select o.queue_id, o.job_type from pgbaton.lane as o where r.job_type is null and o.id = j.lane_id
         offset 0
     ) as l
     where (l.queue_id in (select unnest(queue_ids))) is true

@@ -50,7 +50,7 @@ begin
                     then format('Most failures are of type %s.', pgbaton._quoted(v_scope.job_type))
             end, v_scope.release), '');
             advice := case when v_scope.scope = 'worker' and not v_finding.is_paused then
-                'Stop that worker, and check its host, settings and release.'
+                'Stop that worker if it still runs, and check its host, settings and release.'
             end;
             -- The latest message with the commonest cause.
             error := coalesce((

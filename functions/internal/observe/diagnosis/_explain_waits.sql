@@ -40,7 +40,7 @@ begin
         select c.* into v_load
         from (select) as one
         left join lateral (
-            select n.* from pgbaton._compare_load(v_group.ids, attempts, v_group.since, at) as n
+            select n.* from pgbaton._explain_load(v_group.ids, attempts, v_group.since, at) as n
             where v_group.since is not null and v_group.rank <= 5
         ) as c on true;
         for v_finding in
@@ -58,15 +58,13 @@ begin
                     from pgbaton._explain_absence(v_finding.queue_id, v_finding.subject ->> 'job_type', attempts, at)
                         as e;
                 end if;
-            elsif v_finding.lacks_slots or v_finding.kind = v_load.label then
+            elsif v_finding.lacks_slots or v_finding.kind = 'long job' and v_load.is_hang then
                 incident := 'load ' || v_group.ids[1];
                 is_urgent := v_finding.kind = 'long job';
-                if v_finding.lacks_slots or is_urgent then
-                    cause := v_load.cause;
-                    advice := v_load.advice;
-                    action := v_load.action;
-                    arguments := v_load.arguments;
-                end if;
+                cause := v_load.cause;
+                advice := v_load.advice;
+                action := v_load.action;
+                arguments := v_load.arguments;
             end if;
             if v_finding.kind in ('backlog', 'limit') then
                 v_trend := pgbaton._backlog_trend(v_finding.queue_id, at);

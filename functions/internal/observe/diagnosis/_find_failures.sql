@@ -1,4 +1,4 @@
--- A finding for each of the _failing_groups, whichever workers made the attempts. Lost attempts count if a queue's
+-- A finding for each of the _outages, whichever workers made the attempts. Lost attempts count if a queue's
 -- losses of the last hour span more than five minutes, since one crash or deployment is no outage.
 create or replace function pgbaton._find_failures(attempts pgbaton.attempt_sample[], at timestamptz)
 returns setof pgbaton.finding
@@ -24,29 +24,27 @@ begin
     end if;
     return query
     select f.*
-    from pgbaton._failing_groups(array(
+    from pgbaton._outages(array(
         select a from unnest(attempts) as a
         where (a.queue_id in (select unnest(v_failing_ids))) is true
             and (a.outcome in ('completed', 'failed') or a.outcome = 'lost' and a.queue_id = any (v_losing_ids))
     ), at) as t
     cross join lateral (select o.name, o.is_paused from pgbaton.queue as o where o.id = t.queue_id offset 0) as q
     cross join lateral pgbaton._finding(
-        case when t.goes_on then 'failures' else 'past failures' end, q.name, t.since,
+        'failures', q.name, t.since,
         case
             when t.minutes is null then format(
                 'Every attempt of %s has failed for %s', pgbaton._subject_text(q.name, t.job_type),
                 pgbaton._duration_text(at - t.since)
             )
             else format(
-                '%s of %s of %s failed in the last %s%s', pgbaton._count_text(t.failed),
+                '%s of %s of %s failed in the last %s', pgbaton._count_text(t.failed),
                 pgbaton._count_text(t.total, 'attempt'), pgbaton._subject_text(q.name, t.job_type),
-                case t.minutes when 60 then 'hour' else t.minutes || ' minutes' end,
-                case when not t.goes_on then ', but the latest succeed' end
+                case t.minutes when 60 then 'hour' else t.minutes || ' minutes' end
             )
         end,
         jsonb_build_object('job_type', t.job_type, 'job_id', t.job_id),
         advice => case
-            when not t.goes_on then null
             when q.is_paused then 'The queue is paused. Resume it once the cause is fixed.'
             else 'Retries will not help until the cause is fixed. Pause the queue to save attempts.'
         end,

@@ -1,4 +1,4 @@
--- A finding for each of the ten queues with the most retries, or for a tenant in it whose attempts all fail.
+-- A finding for each queue with retries that has a _failing_tenant, and a note for the ten with the most retries.
 -- queue_ids: null for all queues. attempts: the _recent_attempts.
 create or replace function pgbaton._find_retries(queue_ids integer[], attempts pgbaton.attempt_sample[], at timestamptz)
 returns setof pgbaton.finding
@@ -14,24 +14,26 @@ declare
     v_queue record;
     v_must_wait boolean;
     v_tenant pgbaton.finding;
-    v_finding pgbaton.finding;
 begin
     for v_queue in
         select
             c.queues[1] as queue, sum(c.jobs)::bigint as jobs, max(c.last_failed_at) as last_at,
             (array_agg(coalesce(c.last_error, c.cause) order by c.jobs desc, c.cause))[1] as error,
             bool_or(pgbaton._is_overload(c.last_error)) as has_overload,
-            (select q.id from pgbaton.queue as q where q.name = c.queues[1]) as id
+            (select q.id from pgbaton.queue as q where q.name = c.queues[1]) as id,
+            row_number() over (order by sum(c.jobs) desc, c.queues) as rank
         from unnest(v_causes) as c
         group by c.queues
-        order by 2 desc, 1
-        limit 10
     loop
         v_tenant := pgbaton._failing_tenant(v_queue.id, v_queue.queue, v_failed, at);
+        if v_tenant.kind is not null then
+            return next v_tenant;
+        end if;
+        continue when v_tenant.kind is not null or v_queue.rank > 10;
         -- No advice may run a job again that kills workers.
         v_must_wait := v_queue.jobs > 1 and v_queue.last_at > at - interval '5 minutes'
             or exists (select from pgbaton._find_crashing_jobs(at, array[v_queue.id]));
-        v_finding := case when v_tenant.kind is not null then v_tenant else pgbaton._finding(
+        return next pgbaton._finding(
             'retries', v_queue.queue, null,
             format(
                 '%s%s of %s %s being retried', case when v_queue.jobs > 500 then 'About ' end,
@@ -48,8 +50,7 @@ begin
             case when v_must_wait then '{}' else jsonb '{"action": "reschedule"}' end
             || pgbaton._job_search(jsonb_build_object('queue', v_queue.queue, 'states', array['retry'])),
             v_queue.error
-        ) end;
-        return next v_finding;
+        );
     end loop;
 end;
 $$;

@@ -1,5 +1,5 @@
--- A finding for each of up to five queues in which at least three of the first 50 delayed retries have been snoozed
--- again and again for _longest_wait. They use no attempt, so they never become dead letters.
+-- A finding for each queue in which at least three of the first 50 delayed retries have been snoozed again and again
+-- for _longest_wait. They use no attempt, so they never become dead letters.
 create or replace function pgbaton._find_snoozing_jobs(queue_ids integer[], at timestamptz)
 returns setof pgbaton.finding
 language plpgsql stable
@@ -19,8 +19,6 @@ begin
         where h.snoozes > 2 and h.snoozed_since < v_before
         group by q.id
         having sum(s.hi - s.lo + 1) >= 3
-        order by 2 desc, 1
-        limit 5
     ) as c
     cross join lateral (select n.name from pgbaton.queue as n where n.id = c.id offset 0) as q
     cross join lateral (

@@ -23,12 +23,12 @@ as $$
         ('open transaction', 'critical', false, 'waiting', null, null,
             'A transaction has held up calls on a queue for ten seconds. It alerts after `longest_wait`.'),
         ('lost leases', 'warning', false, 'blocking', null, null,
-            'Attempts were taken from their workers. It alerts while a job that has lost three leases, the last '
-            'within an hour or two leases, is still going to run.'),
+            'Attempts were taken from their workers, and none has completed since, or it keeps happening. It alerts '
+            'while a job that has lost three leases, the last within an hour or two leases, is still going to run.'),
         ('failures', 'critical', true, 'failing', null, null,
             'Four in five attempts of a job type or queue fail or are lost, on at least ten jobs. It alerts after 5 '
-            'minutes, or when every attempt has failed for `longest_wait`, on at least three jobs. Three successes '
-            'in a row end it, and so does a pause.'),
+            'minutes, or when every attempt has failed for `longest_wait`, on at least three jobs. It ends when '
+            'most attempts of the last minute succeed (of fewer than 20, the last three), or with a pause.'),
         ('no worker', 'critical', true, 'waiting', null, null,
             'No worker takes jobs that are due. It alerts after the queue''s `longest_wait`.'),
         ('silent worker', 'critical', false, null, null, null,
@@ -101,8 +101,6 @@ as $$
             'The server''s clock was set back'),
         ('setting', 'warning', false, null, null, null,
             'The parameter `pgbaton.longest_wait` is not a positive interval.'),
-        ('past failures', 'info', false, null, null, null,
-            'As `failures`, but the latest attempts succeed.'),
         ('retries', 'info', false, null, null, '{failures}',
             'Jobs are being retried.'),
         ('paused schedule', 'info', false, null, null, null,

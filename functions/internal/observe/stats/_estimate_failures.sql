@@ -1,6 +1,6 @@
 -- The attempts of each queue that failed from since to just before until. Exact up to max_rows in all queues together,
 -- and otherwise estimated from that many. For a queue with less than a tenth of that sample, the failures that
--- _failures_of_queues finds are counted, and only the others are estimated.
+-- _errors_of_queues finds are counted, and only the others are estimated.
 create or replace function pgbaton._estimate_failures(since timestamptz, until timestamptz, max_rows integer)
 returns table (queue_id integer, attempts bigint)
 language plpgsql stable
@@ -29,7 +29,7 @@ begin
         select s.queue_id, s.job_id, s.attempt, s.weight from sampled as s
         union all
         select f.queue_id, f.job_id, f.attempt, 1
-        from pgbaton._failures_of_queues(array(
+        from pgbaton._errors_of_queues(array(
             select q.id from pgbaton.queue as q
             except
             select s.queue_id from sampled as s group by s.queue_id having count(*) >= max_rows / 10

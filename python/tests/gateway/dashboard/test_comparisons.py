@@ -56,10 +56,8 @@ def test_a_failing_worker_is_marked(page):
     expect(page.locator("#search-worker")).to_have_value("healthy")
 
 
-def test_home_leads_to_a_lost_attempt(page, incident):
-    page.get_by_role("button", name=re.compile(r"Show \d+ note")).click()
-    note = page.locator("#notes li", has_text="lost the lease")
-    note.get_by_role("link", name="Show jobs").click()
+def test_the_figures_lead_to_a_lost_attempt(page, incident):
+    cell(job_types(page), "(no type)", "Lost leases").get_by_role("link").click()
     expect(page.get_by_label("Lost a lease")).to_have_value("true")
     page.get_by_role("link", name=f"Show job {incident.lost}").click()
     expect(page.locator(".attempts li").last).to_have_text(

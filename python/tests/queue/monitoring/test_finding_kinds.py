@@ -150,7 +150,6 @@ NOTES = {
     "ended leases": "add('q', 1), hold('q'), skip('2 days')",
     "clock": "skip('-1 hour')",
     "setting": "set_config('pgbaton.longest_wait', 'soon', false)",
-    "past failures": "add('q', 20), fail('q'), skip('1 s'), add('q', 3), work('q')",
     "retries": "add('q', 1), fail('q')",
     "paused schedule": "create_schedule('often', 'q', '* * * * *'), pause_schedule('often'),"
     " elapse('1 hour')",

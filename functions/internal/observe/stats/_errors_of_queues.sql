@@ -1,10 +1,12 @@
 -- Up to max_rows attempts of each of these queues that failed from since to just before until. They are found through
 -- the queue's own jobs, so other queues do not hide them. Reads what _retried_spans reads and, of each queue, up to
 -- max_rows each of the dead letters and history rows since then, and of the errors of those jobs.
-create or replace function pgbaton._failures_of_queues(
+create or replace function pgbaton._errors_of_queues(
     queue_ids integer[], since timestamptz, until timestamptz, max_rows integer
 )
-returns table (queue_id integer, job_id bigint, attempt integer)
+returns table (
+    queue_id integer, job_id bigint, attempt integer, worker_id text, claimed_at timestamptz, failed_at timestamptz
+)
 language plpgsql stable
 as $$
 begin
@@ -36,13 +38,13 @@ begin
         ) as s
         where s.attempt > (s.state = 'completed')::integer
     )
-    select q.queue_id, f.job_id, f.attempt
+    select q.queue_id, f.*
     from (select s.queue_id, array_agg(s.lo) as los, array_agg(s.hi) as his from spans as s group by s.queue_id) as q
     cross join lateral (
         select e.*
         from unnest(q.los, q.his) as s (lo, hi)
         cross join lateral (
-            select n.job_id, n.attempt, n.failed_at from pgbaton.job_error as n
+            select n.job_id, n.attempt, n.worker_id, n.claimed_at, n.failed_at from pgbaton.job_error as n
             where n.job_id between s.lo and s.hi
             offset 0
         ) as e

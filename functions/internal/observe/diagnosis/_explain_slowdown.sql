@@ -1,9 +1,9 @@
--- Words for longer runs, naming the narrowest thing that holds most of them, or the lock for which they wait. label is
--- "long job" if most of the time is that of jobs that still run, and otherwise "slower".
+-- Words for longer runs, naming the narrowest thing that holds most of them, or the lock for which they wait.
+-- is_hang: most of the time is that of jobs that still run.
 -- usual: the earlier seconds of the types that have slowed, by queue id and type. are_all_slower: nearly all have.
-create or replace function pgbaton._explain_run_times(
+create or replace function pgbaton._explain_slowdown(
     attempts pgbaton.attempt_sample[], usual jsonb, are_all_slower boolean, onset timestamptz, at timestamptz,
-    out label text, out cause text, out advice text, out action text, out arguments jsonb
+    out is_hang boolean, out cause text, out advice text, out action text, out arguments jsonb
 )
 language plpgsql volatile
 as $$
@@ -31,11 +31,11 @@ begin
     cross join lateral (select a.queue_id || ' ' || a.job_type) as k (key)
     cross join lateral (
         select
-            date_part('epoch', coalesce(a.ended_at, at) - a.claimed_at), (_explain_run_times.usual ->> k.key)::float8,
-            coalesce((_explain_run_times.usual ->> k.key)::float8, 0)
+            date_part('epoch', coalesce(a.ended_at, at) - a.claimed_at), (_explain_slowdown.usual ->> k.key)::float8,
+            coalesce((_explain_slowdown.usual ->> k.key)::float8, 0)
     ) as r (seconds, known, usual)
     cross join lateral (
-        select _explain_run_times.usual ? k.key and r.seconds > 2 * r.usual and case
+        select _explain_slowdown.usual ? k.key and r.seconds > 2 * r.usual and case
             when r.known is null then a.ended_at is null
             else (a.ended_at > least(onset, at - interval '1 hour')) is not false
         end
@@ -45,7 +45,7 @@ begin
     end if;
     v_scope := pgbaton._narrowest(v_runs.changed, v_runs.others, at);
     v_queue := (select q.name from pgbaton.queue as q where q.id = v_scope.queue_id);
-    label := case when v_runs.is_hang then 'long job' else 'slower' end;
+    is_hang := v_runs.is_hang;
     cause := concat(
         case
             when v_scope.scope = 'job' then format('Job %s', v_scope.name)
@@ -60,17 +60,15 @@ begin
             else ' of several types'
         end,
         case
-            when v_runs.is_hang and v_scope.scope = 'job' then ' has been running for '
-            when v_runs.is_hang then ' have been running for up to '
+            when is_hang and v_scope.scope = 'job' then ' has been running for '
+            when is_hang then ' have been running for up to '
             when v_scope.scope = 'job' then ' took '
             else ' now take '
         end,
-        pgbaton._duration_text(
-            make_interval(secs => case when v_runs.is_hang then v_runs.longest else v_runs.mean end)
-        ),
+        pgbaton._duration_text(make_interval(secs => case when is_hang then v_runs.longest else v_runs.mean end)),
         ' instead of ' || pgbaton._duration_text(make_interval(secs => v_runs.usual)), '.', ' ' || v_scope.release
     );
-    if v_runs.is_hang then
+    if is_hang then
         -- The head of the chain for which at least half as many sessions wait as there are such jobs.
         with waits as materialized (select w.* from pgbaton._lock_waits() as w)
         select w.blocker, count(distinct w.pid) as sessions into v_lock from waits as w

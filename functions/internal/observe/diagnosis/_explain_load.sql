@@ -1,9 +1,9 @@
 -- Why the workers of these queues have fallen behind. A backlog is the time in slots that more arrivals and longer runs
--- have added, and that missing workers have not supplied; this names the largest of the three. label: the kind of
--- finding that would say the same. All are null if nothing has changed. since: when the oldest job was due.
-create or replace function pgbaton._compare_load(
+-- have added, and that missing workers have not supplied; this names the largest of the three. is_hang: as from
+-- _explain_slowdown. All are null if nothing has changed. since: when the oldest job was due.
+create or replace function pgbaton._explain_load(
     queue_ids integer[], attempts pgbaton.attempt_sample[], since timestamptz, at timestamptz,
-    out label text, out cause text, out advice text, out action text, out arguments jsonb
+    out is_hang boolean, out cause text, out advice text, out action text, out arguments jsonb
 )
 language plpgsql volatile
 as $$
@@ -35,6 +35,7 @@ declare
         where a.due_at > a.prompt_at and a.due_at > since - interval '6 hours'
     ));
     v_seconds constant double precision := greatest(date_part('epoch', at - v_onset), 1);
+    v_lately constant timestamptz := at - interval '2 minutes';
     v_types record;
     v_slots record;
 begin
@@ -61,6 +62,8 @@ begin
         / greatest(date_part('epoch', v_onset - min(a.claimed_at)), 1) as earlier,
         coalesce(sum(a.jobs * date_part('epoch', coalesce(a.ended_at, at) - greatest(a.claimed_at, v_onset)))
         filter (where (a.ended_at > v_onset) is not false), 0) / v_seconds as now,
+        coalesce(sum(a.jobs * date_part('epoch', coalesce(a.ended_at, at) - greatest(a.claimed_at, v_lately)))
+        filter (where (a.ended_at > v_lately) is not false), 0) / 120 as lately,
         array(
             select pgbaton._quoted(n.worker_id) from unnest(v_attempts) as n
             group by n.worker_id
@@ -71,10 +74,10 @@ begin
     from unnest(v_attempts) as a
     where (a.ended_at > v_onset - interval '1 hour') is not false;
 
-    if v_slots.now <= 0.8 * v_slots.earlier and v_slots.gone <> '{}'
+    -- Workers that have been replaced are not missed, even while their backlog lasts.
+    if greatest(v_slots.now, v_slots.lately) <= 0.8 * v_slots.earlier and v_slots.gone <> '{}'
         and (v_slots.earlier - v_slots.now) * v_seconds > greatest(v_types.longer, v_types.more)
     then
-        label := 'no worker';
         cause := format(
             'Fewer workers run: they have about %s going instead of %s. Gone are %s.',
             case
@@ -89,7 +92,6 @@ begin
         action := 'list_workers';
         arguments := '{}';
     elsif v_types.more > v_types.longer then
-        label := 'flood';
         select r.* into cause, advice, action, arguments
         from pgbaton._explain_arrivals(
             (v_types.flood ->> 'queue_id')::integer, v_types.flood ->> 'job_type',
@@ -97,8 +99,8 @@ begin
             coalesce((v_types.flood ->> 'expected')::float8, v_types.expected), v_attempts, v_onset, at
         ) as r;
     elsif v_types.longer > 0 then
-        select r.* into label, cause, advice, action, arguments
-        from pgbaton._explain_run_times(v_attempts, v_types.usual, v_types.are_all_slower, v_onset, at) as r;
+        select r.* into is_hang, cause, advice, action, arguments
+        from pgbaton._explain_slowdown(v_attempts, v_types.usual, v_types.are_all_slower, v_onset, at) as r;
     end if;
 end;
 $$;

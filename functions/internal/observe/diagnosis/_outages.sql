@@ -1,12 +1,12 @@
 -- The job types and queues (a null job_type) of which at least ten jobs and four in five attempts failed in the last
--- minutes, up to 60. A queue in which several types fail gets one row. job_id: the last that failed. goes_on: not all
--- of the last three succeeded. is_alarm: it has gone on for five minutes.
--- Rows that are an alarm take precedence. It adds those in which every attempt has failed for _longest_wait,
+-- minutes, up to 60, and which have not recovered. It adds those in which every attempt has failed for _longest_wait,
 -- on three jobs that are still live; their minutes are null.
-create or replace function pgbaton._failing_groups(attempts pgbaton.attempt_sample[], at timestamptz)
+-- A queue in which several types fail gets one row, and rows that are an alarm take precedence.
+-- job_id: the last that failed. is_alarm: it has gone on for five minutes.
+create or replace function pgbaton._outages(attempts pgbaton.attempt_sample[], at timestamptz)
 returns table (
     queue_id integer, job_type text, minutes integer, total bigint, failed bigint, since timestamptz,
-    failed_at timestamptz, job_id bigint, goes_on boolean, is_alarm boolean
+    failed_at timestamptz, job_id bigint, is_alarm boolean
 )
 language plpgsql volatile
 as $$
@@ -41,7 +41,9 @@ begin
     end if;
     return query
     with ended as materialized (
-        select a.queue_id, a.job_type, a.job_id, a.jobs, a.ended_at, a.outcome <> 'completed' as is_failed
+        select
+            a.queue_id, a.job_type, a.job_id, a.jobs, a.ended_at, a.outcome <> 'completed' as is_failed,
+            case when a.ended_at > at - interval '1 minute' then a.jobs else 0 end as latest
         from unnest(attempts) as a
         where (a.queue_id in (select unnest(v_queue_ids))) is true
     ), shares as (
@@ -49,18 +51,21 @@ begin
             a.queue_id, a.job_type, p.minutes, sum(a.jobs) as total, sum(a.jobs) filter (where a.is_failed) as failed,
             percentile_disc(0.05) within group (order by a.ended_at) filter (where a.is_failed) as since,
             max(a.ended_at) filter (where a.is_failed) as failed_at,
-            (array_agg(a.job_id order by a.ended_at desc) filter (where a.is_failed))[1] as job_id,
-            -- Successes at the end show a recovery long before they outweigh the failures.
-            string_agg(
-                case when a.is_failed then '-' else repeat('+', least(a.jobs, 3)::integer) end, ''
-                order by a.ended_at desc, a.is_failed desc
-            ) not like '+++%' as goes_on
+            (array_agg(a.job_id order by a.ended_at desc) filter (where a.is_failed))[1] as job_id
         from ended as a
         inner join unnest(v_periods) as p (minutes) on a.ended_at > at - make_interval(mins => p.minutes)
         group by p.minutes, a.queue_id, rollup (a.job_type)
         having count(distinct a.job_id) filter (where a.is_failed) >= 10
             and sum(a.jobs) filter (where a.is_failed) >= 0.8 * sum(a.jobs)
-            and true = any ((array_agg(a.is_failed order by a.ended_at desc, a.is_failed desc))[:20])
+            -- The latest attempts show a recovery long before successes outweigh the failures. In busy traffic, the
+            -- last three are chance, and a sample does not have them.
+            and case
+                when sum(a.latest) >= 20 then sum(a.latest) filter (where a.is_failed) >= sum(a.latest) / 2
+                else string_agg(
+                    case when a.is_failed then '-' else repeat('+', least(a.jobs, 3)::integer) end, ''
+                    order by a.ended_at desc, a.is_failed desc
+                ) not like '+++%'
+            end
     ), streaks as materialized (
         select
             a.queue_id, a.job_type, sum(a.jobs) as failed, min(a.ended_at) as since, max(a.ended_at) as failed_at,
@@ -78,10 +83,10 @@ begin
     ), failing as (
         select distinct on (f.queue_id, f.job_type) f.*
         from (
-            select s.*, s.goes_on and s.since < greatest(at - interval '5 minutes', v_before) as is_alarm
+            select s.*, s.since < greatest(at - interval '5 minutes', v_before) as is_alarm
             from shares as s
             union all
-            select s.queue_id, s.job_type, null, s.failed, s.failed, s.since, s.failed_at, s.job_ids[1], true, true
+            select s.queue_id, s.job_type, null, s.failed, s.failed, s.since, s.failed_at, s.job_ids[1], true
             from streaks as s
             where exists (
                 select from (select distinct unnest(s.job_ids)) as j (id)
@@ -92,8 +97,7 @@ begin
         order by f.queue_id, f.job_type, f.is_alarm desc, f.minutes desc nulls last
     )
     select
-        t.queue_id, t.job_type, t.minutes, t.total::bigint, t.failed::bigint, t.since, t.failed_at, t.job_id, t.goes_on,
-        t.is_alarm
+        t.queue_id, t.job_type, t.minutes, t.total::bigint, t.failed::bigint, t.since, t.failed_at, t.job_id, t.is_alarm
     from (
         select f.*, case
             when not bool_or(f.job_type is null) over w then false
