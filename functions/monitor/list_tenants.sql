@@ -1,6 +1,8 @@
 -- The tenants of a queue that have or recently had jobs, or have limits of their own or a pause, by name in byte order.
 -- after: the last name of the previous page. max_rows: the most rows to return, 1 to 1000. tenant: only this one; null
--- for all.
+-- for all. with_failures: also count retrying, failed and snoozed, which are otherwise null. That reads up to 50,000
+-- claimable rows of a tenant, fewer in a page of more than 4 and, of the queue, up to 50,000 dead letters and as many
+-- delayed rows in each state.
 --
 -- backlog: its jobs that are claimable, or wait for their key, a time or another job. ready: the claimable ones, also
 -- while it is paused. running: its leased jobs. is_lower_bound: counting stopped early, so backlog and ready may be
@@ -9,15 +11,19 @@
 -- queue. The limits are those in force.
 -- held_by: pause, max_running or rate if no job of it may start now, and otherwise null. next_start_at: when a pause or
 -- rate allows one.
--- May be null: max_running, rate_count, rate_interval, paused_until, held_by, next_start_at.
+-- retrying: jobs that have used an attempt and wait for another. failed: dead letters. snoozed: jobs that wait for a
+-- snooze. lower_bounds: those of these three for which counting stopped early. There may be more such jobs, also if the
+-- count is 0.
+-- May be null: max_running, rate_count, rate_interval, paused_until, held_by, next_start_at, retrying, failed, snoozed.
 -- Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.list_tenants(
-    queue text, after text default null, max_rows integer default 100, tenant text default null
+    queue text, after text default null, max_rows integer default 100, tenant text default null,
+    with_failures boolean default false
 )
 returns table (
     name text, backlog bigint, ready bigint, is_lower_bound boolean, running bigint, max_running integer,
     rate_count integer, rate_interval interval, has_own_limits boolean, paused_until timestamptz, held_by text,
-    next_start_at timestamptz
+    next_start_at timestamptz, retrying bigint, failed bigint, snoozed bigint, lower_bounds text[]
 )
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
@@ -33,6 +39,7 @@ declare
     v_max_others constant integer := 50000;
     v_max_ready integer;
     v_names text[];
+    v_failures jsonb;  -- by tenant
 begin
     perform pgbaton._require_action(v_queue, 'monitor'), pgbaton._check_max_rows('max_rows', max_rows, 1000);
     v_names := pgbaton._tenant_page(v_queue, after, max_rows, tenant);
@@ -40,6 +47,9 @@ begin
         return;
     end if;
     v_max_ready := least(10000, 200000 / cardinality(v_names));
+    if with_failures then
+        select jsonb_object_agg(f.name, f) into v_failures from pgbaton._tenant_failures(v_queue, v_names, 50000) as f;
+    end if;
     return query
     with others as materialized (
         -- No index finds these by lane.
@@ -71,7 +81,8 @@ begin
         ))::bigint,
         r.jobs::bigint, r.spans = v_max_ready or o.spans = v_max_others, coalesce((e.jobs -> n.name)::bigint, 0),
         m.max_running, m.rate_count, m.rate_interval, coalesce(m.tenant <> '', false),
-        case c.held_by when 'pause' then c.next_at end, c.held_by, c.next_at
+        case c.held_by when 'pause' then c.next_at end, c.held_by, c.next_at, t.retrying, t.failed, t.snoozed,
+        coalesce(t.lower_bounds, '{}')
     from others as o
     cross join leased as e
     cross join unnest(v_names) with ordinality as n (name, ordinal)
@@ -90,6 +101,8 @@ begin
     ) as r
     cross join lateral pgbaton._read_capacity(v_queue.id, n.name, v_now, reads_lanes => true) as c
     left join lateral pgbaton._tenant_limit(v_queue.id, n.name) as m on true
+    left join lateral jsonb_to_record(v_failures -> n.name)
+        as t (retrying bigint, failed bigint, snoozed bigint, lower_bounds text[]) on true
     order by n.ordinal;
 end;
 $$;

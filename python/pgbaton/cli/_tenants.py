@@ -7,7 +7,6 @@ from typing import Annotated
 
 import typer
 
-from pgbaton._client.sync.tenant_counts import COUNTS, failures_of, lower_bounds, troubled
 from pgbaton._util.text import shell_word
 from pgbaton.cli._errors import say
 from pgbaton.cli._instead import hint_at_held_jobs, hint_at_other_pauses
@@ -26,20 +25,10 @@ from pgbaton.cli._io import (
 from pgbaton.cli._setting_options import Reset, argument_names, readable
 from pgbaton.cli._text import Count, duration, when
 from pgbaton.client import Client
-from pgbaton.models import ListedTenantFailures, QueueInfo, TenantInfo
+from pgbaton.models import QueueInfo, TenantInfo
 
-COLUMNS = [
-    "name",
-    "backlog",
-    "ready",
-    "running",
-    "limits",
-    "held_by",
-    "until",
-    "snoozed",
-    "retrying",
-    "failed",
-]
+FAILURES = ["snoozed", "retrying", "failed"]
+COLUMNS = ["name", "backlog", "ready", "running", "limits", "held_by", "until", *FAILURES]
 
 
 def tenants(
@@ -145,14 +134,12 @@ def _list(
 ) -> None:
     with client_of(dsn) as client:
         info = client.get_queue(queue)
-        rows = client.list_tenants(queue, after, limit, tenant)
-        failures = failures_of(client, queue, rows, after)
+        rows = client.list_tenants(queue, after, limit, tenant, with_failures=True)
     if as_json:
-        counts = {"failures": troubled(failures), "lower_bounds": lower_bounds(failures)}
-        print_json({"queue": info, "tenants": rows, **counts})
+        print_json({"queue": info, "tenants": rows})
         return
-    print_rows(list(map(_row, rows, failures, strict=True)), COLUMNS, False, "no tenants")
-    if lower_bounds(failures) or any(row.is_lower_bound for row in rows):
+    print_rows(list(map(_row, rows)), COLUMNS, False, "no tenants")
+    if any(row.lower_bounds or row.is_lower_bound for row in rows):
         say("+ marks a count that stopped early: there may be more such jobs")
     if rows and tenant is None:
         say_if_full(rows, limit, f"pass --after {shell_word(rows[-1].name)}")
@@ -164,8 +151,8 @@ def _list(
         say(f"a handler has paused the whole queue, which resumes {when(info.paused_until)}")
 
 
-def _row(tenant: TenantInfo, failures: ListedTenantFailures) -> SimpleNamespace:
-    counts = {n: Count(getattr(failures, n), n in failures.lower_bounds) for n in COUNTS}
+def _row(tenant: TenantInfo) -> SimpleNamespace:
+    counts = {n: Count(getattr(tenant, n), n in tenant.lower_bounds) for n in FAILURES}
     return SimpleNamespace(
         name=tenant.name,
         backlog=Count(tenant.backlog, tenant.is_lower_bound),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 from typing import Annotated, Any
 
 import psycopg
@@ -13,7 +14,6 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from pgbaton._client.aio.client import AsyncClient
-from pgbaton._client.aio.tenant_counts import failures_of, lower_bounds, troubled
 from pgbaton._client.subscribers import with_subscribers
 from pgbaton.errors import UnknownJob
 from pgbaton.http._requests import Closed, queue_of
@@ -122,17 +122,13 @@ async def overview(request: Request, query: OverviewQuery) -> Response:
 
 async def _tenants(client: AsyncClient, info: QueueInfo, after: str | None) -> dict[str, Any]:
     """One page."""
-    queue = info.queue
-    rows = await client.list_tenants(queue, after, MAX_TENANTS + 1) if info.has_tenants else []
+    if not info.has_tenants:
+        return {"rows": [], "next": None}
+    read = partial(client.list_tenants, info.queue, after, MAX_TENANTS + 1)
+    # Counting failures reads jobs and may time out, which should not cost the page its tenants.
+    rows = (await rows_or_error(read(with_failures=True))).get("rows") or await read()
     page = rows[:MAX_TENANTS]
-    # These counts read jobs and may time out, which should not cost the page its tenants.
-    failures = (await rows_or_error(failures_of(client, queue, page, after))).get("rows")
-    return {
-        "rows": page,
-        "failures": None if failures is None else troubled(failures),
-        "lower_bounds": lower_bounds(failures or []),
-        "next": page[-1].name if len(rows) > len(page) else None,
-    }
+    return {"rows": page, "next": page[-1].name if len(rows) > len(page) else None}
 
 
 async def throughput(request: Request) -> Response:

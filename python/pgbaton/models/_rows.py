@@ -757,15 +757,9 @@ class ListedTenantFailures:
 
     name: str
     retrying: int
-    """jobs that have used an attempt and wait for another."""
     failed: int
-    """dead letters."""
     snoozed: int
-    """jobs that wait for a snooze."""
     lower_bounds: list[str]
-    """the names of the columns for which counting stopped early. There may be more such jobs, also
-    if the count is 0.
-    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -1064,6 +1058,16 @@ class TenantInfo:
     """pause, max_running or rate if no job of it may start now, and otherwise None."""
     next_start_at: datetime | None
     """when a pause or rate allows one."""
+    retrying: int | None
+    """jobs that have used an attempt and wait for another."""
+    failed: int | None
+    """dead letters."""
+    snoozed: int | None
+    """jobs that wait for a snooze."""
+    lower_bounds: list[str]
+    """those of these three for which counting stopped early. There may be more such jobs, also if
+    the count is 0.
+    """
 
 
 @dataclass(frozen=True, slots=True)

@@ -135,4 +135,4 @@ def test_one_tenants_dead_letters_hide_no_others(run, client, caplog):
     assert caplog.text == ""
     fail("megastore", 39_500)
     assert failed() == ["0+", "50,000+"]
-    assert run.json("queue", "tenants", "mail")["lower_bounds"]["bakery"] == ["failed"]
+    assert run.json("queue", "tenants", "mail")["tenants"][0]["lower_bounds"] == ["failed"]

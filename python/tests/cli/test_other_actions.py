@@ -106,8 +106,8 @@ def test_tenants_are_listed_with_their_failures(run, client):
     for state in ("retry", "retry", "failed"):
         job_in(client, state, tenant="acme")
     assert run.out("queue", "tenants", "mail").split()[-2:] == ["2", "1"]
-    [counts] = run.json("queue", "tenants", "mail")["failures"]
-    assert counts == {"name": "acme", "retrying": 2, "failed": 1, "snoozed": 0}
+    [counts] = run.json("queue", "tenants", "mail")["tenants"]
+    assert counts.items() >= {"name": "acme", "retrying": 2, "failed": 1, "snoozed": 0}.items()
 
 
 def test_doctor_puts_the_worst_first_except_in_json(run, client):

@@ -9,18 +9,16 @@ import psycopg
 import pytest
 from dsns import url
 
-from pgbaton import AsyncClient, Client, TenantInfo
+from pgbaton import AsyncClient, Client, ListedTenantFailures
 
 GAIN_A_COLUMN = """
-    alter function pgbaton.list_tenants rename to _list_tenants;
-    create function pgbaton.list_tenants(queue text) returns table (
-        name text, backlog bigint, ready bigint, is_lower_bound boolean, running bigint,
-        max_running integer, rate_count integer, rate_interval interval, has_own_limits boolean,
-        paused_until timestamptz, held_by text, next_start_at timestamptz, news text
-    ) language sql as $$select *, 'new' from pgbaton._list_tenants(queue)$$
+    alter function pgbaton.list_tenant_failures rename to _failures;
+    create function pgbaton.list_tenant_failures(queue text) returns table (
+        name text, retrying bigint, failed bigint, snoozed bigint, lower_bounds text[], news text
+    ) language sql as $$select *, 'new' from pgbaton._failures(queue)$$
 """
-ALL_COLUMNS = "select * from pgbaton.list_tenants('q')"
-TENANTS = [TenantInfo("a", 0, 0, False, 0, 2, None, None, True, None, None, None)]
+ALL_COLUMNS = "select * from pgbaton.list_tenant_failures('q')"
+TENANTS = [ListedTenantFailures("a", 0, 0, 0, [])]
 
 
 @pytest.fixture(autouse=True)
@@ -39,10 +37,10 @@ def gain_a_column(dsn: str) -> None:
 def test_with_psycopg(dsn: str) -> None:
     with psycopg.connect(dsn, autocommit=True, prepare_threshold=0) as connection:
         client = Client(connection=connection)
-        assert client.list_tenants("q") == TENANTS
+        assert client.list_tenant_failures("q") == TENANTS
         connection.execute(ALL_COLUMNS)
         gain_a_column(dsn)
-        assert client.list_tenants("q") == TENANTS
+        assert client.list_tenant_failures("q") == TENANTS
         with pytest.raises(psycopg.errors.FeatureNotSupported, match="must not change result"):
             connection.execute(ALL_COLUMNS)
 
@@ -52,11 +50,11 @@ def test_with_asyncpg(dsn: str) -> None:
         connection = await asyncpg.connect(url(dsn))
         try:
             client = AsyncClient(connection=connection)
-            assert await client.list_tenants("q") == TENANTS
+            assert await client.list_tenant_failures("q") == TENANTS
             await connection.fetch(ALL_COLUMNS)
             gain_a_column(dsn)
             await connection.execute("begin")  # outside a transaction, asyncpg prepares again
-            assert await client.list_tenants("q") == TENANTS
+            assert await client.list_tenant_failures("q") == TENANTS
             with pytest.raises(asyncpg.InvalidCachedStatementError):
                 await connection.fetch(ALL_COLUMNS)
         finally:

@@ -1,4 +1,4 @@
--- The rows of list_tenant_failures for these tenants, in no order.
+-- The counts of list_tenants(with_failures => true) for these tenants, in no order.
 -- Reads max_rows of the queue in each state, and claimable rows of each tenant up to four times that in all.
 -- Only claimable jobs can be read by tenant. An index that found the others by lane would slow every write of a span.
 create or replace function pgbaton._tenant_failures(queue pgbaton.queue, tenants text[], max_rows integer)

@@ -566,19 +566,9 @@ class MonitorCalls(Caller):
         max_rows: int | None = None,
         tenant: Name | None = None,
     ) -> list[ListedTenantFailures]:
-        """The jobs in trouble of each tenant that list_tenants returns for the same arguments, in
-        the same order.
+        """The columns of list_tenants(with_failures=True) that count jobs in trouble.
 
         The parameters are as in list_tenants.
-
-        retrying: jobs that have used an attempt and wait for another. failed: dead letters.
-        snoozed: jobs that wait for a snooze.
-
-        lower_bounds: the names of the columns for which counting stopped early. There may be
-        more such jobs, also if the count is 0.
-
-        It reads up to 50,000 claimable rows of a tenant, fewer in a page of more than 4 and, of
-        the queue, up to 50,000 dead letters and as many delayed rows in each state.
 
         Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed or
         psycopg.errors.InvalidParameterValue.
@@ -608,6 +598,7 @@ class MonitorCalls(Caller):
         after: str | None = None,
         max_rows: int | None = None,
         tenant: Name | None = None,
+        with_failures: bool | None = None,
     ) -> list[TenantInfo]:
         """The tenants of a queue that have or recently had jobs, or have limits of their own or a
         pause, by name in byte order.
@@ -622,6 +613,10 @@ class MonitorCalls(Caller):
         held_by: pause, max_running or rate if no job of it may start now, and otherwise None.
         next_start_at: when a pause or rate allows one.
 
+        retrying: jobs that have used an attempt and wait for another. failed: dead letters.
+        snoozed: jobs that wait for a snooze. lower_bounds: those of these three for which
+        counting stopped early. There may be more such jobs, also if the count is 0.
+
         Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed or
         psycopg.errors.InvalidParameterValue.
 
@@ -630,11 +625,15 @@ class MonitorCalls(Caller):
             after (str): the last name of the previous page.
             max_rows (int): the most rows to return, 1 to 1000. Default 100.
             tenant (Name): only this one; None for all.
+            with_failures (bool): also count retrying, failed and snoozed, which are otherwise
+                None. That reads up to 50,000 claimable rows of a tenant, fewer in a page of more
+                than 4 and, of the queue, up to 50,000 dead letters and as many delayed rows in
+                each state. Default false.
 
         Returns:
             list[TenantInfo]: with the fields name, backlog, ready, is_lower_bound, running,
                 max_running, rate_count, rate_interval, has_own_limits, paused_until, held_by,
-                next_start_at.
+                next_start_at, retrying, failed, snoozed, lower_bounds.
         """
         return await self._rows(
             TenantInfo,
@@ -643,6 +642,7 @@ class MonitorCalls(Caller):
             after=text(after),
             max_rows=integer(max_rows),
             tenant=name_text(tenant),
+            with_failures=boolean(with_failures),
         )
 
     async def list_workers(self, queue: str | None = None) -> list[WorkerInfo]:

@@ -23,11 +23,8 @@ export function showTenants(queue, found, settings) {
   $("#queue-tenants .tools").hidden = next === null && starts.length === 0;
   $("#tenants-previous").disabled = starts.length === 0;
   $("#tenants-next").disabled = next === null;
-  const failures = new Map(found.failures?.map((one) => [one.name, one]));
-  const none = found.failures ? { retrying: 0, failed: 0 } : {}; // unknown if counting them failed
-  const cut = new Map(Object.entries(found.lower_bounds));
-  const rows = found.rows.map((tenant) => ({ ...tenant, ...(failures.get(tenant.name) ?? none), cut: cut.get(tenant.name) ?? [], queue }));
-  $("#tenants-cut").hidden = cut.size === 0 && !rows.some((tenant) => tenant.is_lower_bound);
+  const rows = found.rows.map((tenant) => ({ ...tenant, queue }));
+  $("#tenants-cut").hidden = !rows.some((tenant) => tenant.is_lower_bound || tenant.lower_bounds.length > 0);
   keepRows($("#queue-tenants table"), rows, ({ name }) => JSON.stringify([queue, name]), makeTenant, updateTenant);
 }
 
@@ -44,12 +41,12 @@ function makeTenant(tenant) {
   return el("tr", {}, name, ...counts, el("td"), el("td"), el("td", { class: "actions" }));
 }
 
-const countOf = (tenant, field) => atLeast(tenant[field], tenant.cut.includes(field));
+const countOf = (tenant, field) => atLeast(tenant[field], tenant.lower_bounds.includes(field));
 
 function setFailures(cell, tenant, field, state) {
   const count = tenant[field];
-  const text = count === undefined ? "" : countOf(tenant, field);
-  if (cell.textContent !== text) cell.replaceChildren(count || tenant.cut.includes(field) ? jobsLink(tenant, text, state) : text);
+  const text = count === null ? "" : countOf(tenant, field); // null if counting failed
+  if (cell.textContent !== text) cell.replaceChildren(count || tenant.lower_bounds.includes(field) ? jobsLink(tenant, text, state) : text);
   cell.classList.toggle("bad", count > 0);
 }
 

@@ -46,7 +46,7 @@ def test_a_queue_without_tenants_shows_only_its_own_pause(page, client, queue):
 def test_counts_that_were_cut_are_marked(page, client, queue):
     def cut(route):
         found = route.fetch().json()
-        found["tenants"]["lower_bounds"] = {"a": ["failed"]}
+        found["tenants"]["rows"][0]["lower_bounds"] = ["failed"]
         route.fulfill(json=found)
 
     client.update_queue(queue, policy="fifo")
