@@ -46,7 +46,7 @@ class Aside:
             )
         if table:
             connection.execute(sql.SQL("select {} from {} limit 0").format(COLUMNS, _name(table)))
-        elif requires_key(connection, queue):
+        elif queue and requires_key(connection, queue):
             raise ValueError(
                 f'"{queue}" is a FIFO queue, and bad rows may have no key: name another'
             )
