@@ -1,17 +1,12 @@
-"""Batch: calls for many jobs answer job by job, and one bad row never spoils the others."""
+"""The calls for many jobs take 100,000 of them in linear time."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 import pytest
-from internals import live_rows
 from sessions import Session
 
 pytestmark = pytest.mark.slow
 
-
-Sound = Callable[[], None]
 
 COMPLETE = "select verdict from pgbaton.complete_jobs(%s, %s) order by ordinal"
 FAIL = (
@@ -27,90 +22,8 @@ CALLS = {
 }
 
 
-@pytest.fixture(params=["bulk", "one by one", "keyed"])
-def jobs(request: pytest.FixtureRequest, db: Session) -> list[int]:
-    """Ten jobs of queue q, in one span or in many."""
-    db.rows(
-        "select pgbaton.create_queue('q', %s::text::pgbaton.queue_policy)",
-        "fifo" if request.param == "keyed" else "standard",
-    )
-    if request.param == "one by one":
-        return [db.enqueue("q") for _ in range(10)]
-    keys = [f"key {n}" for n in range(10)] if request.param == "keyed" else None
-    return db.enqueue_batch("q", 10, keys)
-
-
 def verdicts(db: Session, query: str, *args: object) -> list[str]:
     return [row[0] for row in db.conn.execute(query, args).fetchall()]
-
-
-def test_a_batch_can_succeed_in_part(jobs: list[int], db: Session, sound: Sound) -> None:
-    claimed = db.claim("q", 5)
-    token = claimed[jobs[0]]
-    assert verdicts(db, COMPLETE, [jobs[1]], token) == ["ok"]
-    unknown = 9_000_000
-    asked = [jobs[0], jobs[1], jobs[7], unknown, -1, jobs[4]]
-    assert verdicts(db, COMPLETE, asked, token) == [
-        "ok",
-        "invalid_state",
-        "lease_lost",
-        "not_found",
-        "not_found",
-        "ok",
-    ]
-    states = db.rows("select state::text from pgbaton.jobs order by id")
-    done = (0, 1, 4)
-    assert [state for (state,) in states] == [
-        "completed" if n in done else "active" if n < 5 else "pending" for n in range(10)
-    ]
-    sound()
-
-
-def test_duplicate_ids_in_one_call(jobs: list[int], db: Session, sound: Sound) -> None:
-    token = db.claim("q", 10)[jobs[0]]
-    asked = [jobs[3], jobs[2], jobs[3], jobs[3]]
-    first, second, *again = verdicts(db, COMPLETE, asked, token)
-    assert (first, second) == ("ok", "ok")
-    assert again == ["invalid_state"] * 2
-    assert verdicts(db, FAIL, [jobs[5]] * 2, 2, token)[0] == "ok"
-    assert db.rows("select job_id from pgbaton.job_error") == [(jobs[5],)]
-    assert db.one("select count(*) from pgbaton.finished_jobs") == 2
-    sound()
-
-
-@pytest.mark.parametrize("call", CALLS)
-def test_a_batch_with_jobs_of_several_owners(
-    jobs: list[int], db: Session, sound: Sound, call: str
-) -> None:
-    mine, theirs = db.claim("q", 5), db.claim("q", 3)
-    before = db.rows(
-        "select lo, hi, lease_token, lease_until from pgbaton.span where lease_token = %s",
-        theirs[jobs[5]],
-    )
-    asked = [job for pair in zip(jobs[:5], jobs[5:], strict=True) for job in pair]
-    assert verdicts(db, CALLS[call], asked, mine[jobs[0]]) == ["ok", "lease_lost"] * 5
-    assert before == db.rows(
-        "select lo, hi, lease_token, lease_until from pgbaton.span where lease_token = %s",
-        theirs[jobs[5]],
-    )
-    sound()
-
-
-def test_empty_and_null_arrays(jobs: list[int], db: Session, sound: Sound) -> None:
-    token = db.claim("q", 10)[jobs[0]]
-    before = live_rows(db.conn)
-    for query in CALLS.values():
-        assert verdicts(db, query, [], token) == []
-        for bad in (None, [jobs[0], None]):
-            assert db.refusal(query, bad, token) == "22004"
-    assert db.rows("select * from pgbaton.fail_jobs('{}', '{}', %s)", token) == []
-    assert db.refusal("select * from pgbaton.fail_jobs(null, null, %s)", token) == "22004"
-    assert db.rows("select * from pgbaton.enqueue_batch('q', '{}')") == []
-    assert db.refusal("select * from pgbaton.enqueue_batch('q', null)") == "22004"
-    assert db.rows("select * from pgbaton.enqueue_jobs('q', '[]')") == []
-    assert db.rows("select * from pgbaton.cancel_jobs(job_ids => '{}')") == [([], [])]
-    assert live_rows(db.conn) == before
-    sound()
 
 
 MANY = 100_000

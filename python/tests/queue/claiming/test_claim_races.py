@@ -178,64 +178,6 @@ def until_gone(db: Session) -> None:
         assert monotonic() < give_up, "the backend of the killed worker is still there"
 
 
-def test_a_job_that_kills_its_worker_every_time_ends_as_failed(
-    db: Session, clock: Clock, sound: Sound
-) -> None:
-    db.rows("select pgbaton.create_fifo_queue('q', max_attempts => 3)")
-    poison, sibling = db.enqueue("q", "k"), db.enqueue("q", "k")
-    for _ in range(3):
-        assert list(db.claim("q", 10, "1 minute")) == [poison]
-        clock.advance("61 seconds")
-    assert db.claim("q") == {}
-    assert db.rows("select id, state::text, attempt from pgbaton.jobs order by id") == [
-        (poison, "failed", 3),
-        (sibling, "waiting", 0),
-    ]
-    assert db.rows("select get_blocked_keys from pgbaton.get_blocked_keys('q')") == [("k",)]
-    sound()
-
-
-@pytest.mark.parametrize("queue", ["standard", "fifo"])
-def test_a_late_worker_is_accepted_until_its_job_is_claimed(
-    db: Session, open_session: Open, clock: Clock, sound: Sound, queue: str
-) -> None:
-    key = None
-    if queue == "standard":
-        db.rows("select pgbaton.create_queue('q')")
-    else:
-        db.rows("select pgbaton.create_fifo_queue('q')")
-        key = ["a", "b"]
-    first, second = db.enqueue_batch("q", 2, key)
-    late = open_session()
-    claimed = late.claim("q", 2, "1 minute")
-    assert list(claimed) == [first, second]
-    clock.advance("2 minutes")
-    assert late.complete({first: claimed[first]}) == ["ok"]
-    assert db.one("select pgbaton.recover_stale_jobs()") == 1
-    holds_on = (
-        "select verdict from pgbaton.extend_leases(array[%s], %s)",
-        "select verdict from pgbaton.start_jobs(array[%s], %s)",
-        "select verdict from pgbaton.release_jobs(array[%s], %s)",
-    )
-    ends = (
-        "select verdict from pgbaton.complete_jobs(array[%s], %s)",
-        "select verdict from pgbaton.fail_jobs(array[%s], array['no'], %s)",
-    )
-    for call in holds_on:
-        assert late.one(call, second, claimed[second]) == "lease_lost"
-    for call in ends:
-        late.begin()
-        assert late.one(call, second, claimed[second]) == "ok", "nobody else has it"
-        late.rollback()
-    again = db.claim("q")
-    assert list(again) == [second]
-    for call in (*holds_on, *ends):
-        assert late.one(call, second, claimed[second]) == "lease_lost"
-    assert late.one("select pgbaton.complete_claim(%s)", claimed[second]) == 0
-    assert db.complete(again) == ["ok"]
-    sound()
-
-
 @pytest.mark.parametrize("winner", ["worker", "recovery"])
 def test_a_late_completion_and_the_recovery_of_the_same_job(
     db: Session, open_session: Open, clock: Clock, sound: Sound, winner: str

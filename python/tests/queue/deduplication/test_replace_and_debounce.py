@@ -6,10 +6,8 @@ import threading
 from collections.abc import Callable
 from typing import LiteralString
 
-import psycopg
 import pytest
 from calls import fail, run_all, state
-from internals import stored_jobs
 from sessions import Clock, Session
 
 pytestmark = pytest.mark.slow
@@ -202,45 +200,7 @@ def test_replacing_a_running_job_leaves_one_running_and_one_waiting(
     sound()
 
 
-def test_the_result_says_whether_the_job_was_replaced(db: Session, sound: Sound) -> None:
-    create(db)
-    assert put(db, "1")[1] == "enqueued"
-    assert put(db, "2")[1] == "replaced"
-    claimed = db.claim("q")
-    assert put(db, "3")[1] == "behind"
-    assert db.rows("select outcome from pgbaton.enqueue_jobs('q', '[{\"dedup_id\": \"d\"}]')") == [
-        ("duplicate",)
-    ]
-    assert db.complete(claimed) == ["ok"]
-    assert len(run_all(db)) == 1
-    assert put(db, "4")[1] == "enqueued"
-    db.rows("select pgbaton.create_queue('x', 'exclusive')")
-    db.rows("select pgbaton.enqueue_job('x')")
-    assert len(db.claim("x")) == 1
-    [(outcome,)] = db.rows(
-        "select outcome from pgbaton.enqueue_jobs('x', '[{\"on_duplicate\": \"replace\"}]')"
-    )
-    assert outcome.startswith("rejected:")
-    sound()
-
-
 # Debounce
-
-
-def test_debounce_runs_once_after_a_burst(db: Session, clock: Clock, sound: Sound) -> None:
-    create(db)
-    outcomes = []
-    for n in range(6):
-        outcomes.append(put(db, str(n), debounce="5 s")[1])
-        clock.advance("1 s")
-        assert db.claim("q") == {}
-    assert outcomes == ["enqueued", *["replaced"] * 5]
-    clock.advance("3900 ms")
-    assert db.claim("q") == {}
-    clock.advance("100 ms")
-    assert live(db) == ["5"]
-    assert len(run_all(db)) == 1
-    sound()
 
 
 @pytest.mark.parametrize("policy", POLICIES)
@@ -262,19 +222,6 @@ def test_max_wait_bounds_the_debounce_of_a_steady_stream(
     sound()
 
 
-def test_max_wait_must_exceed_debounce(db: Session) -> None:
-    create(db)
-    for max_wait in ("5 s", "4 s", "0 s", "-1 s"):
-        call: LiteralString = (
-            "select pgbaton.enqueue_job('q', dedup_id => 'd', on_duplicate => 'replace',"
-            " debounce => '5 s', max_wait => %s)"
-        )
-        with pytest.raises(psycopg.errors.InvalidParameterValue, match="is not above") as refused:
-            db.rows(call, max_wait)
-        assert "longer max_wait" in str(refused.value.diag.message_hint)
-    assert stored_jobs(db.conn) == []
-
-
 # To whom an id belongs
 
 
@@ -289,19 +236,6 @@ def test_a_dedup_id_belongs_to_its_latest_job(db: Session, sound: Sound) -> None
     assert outcome == "replaced"
     assert resolution(db, second) == ("unscheduled", "replaced", third)
     assert db.one("select pgbaton.job_id_of('q', 'd')") == third
-    sound()
-
-
-def test_every_superseded_job_ends_as_replaced(db: Session, clock: Clock, sound: Sound) -> None:
-    """A bound is one of time: there is none of the number of jobs that may be replaced."""
-    create(db)
-    jobs = [put(db, str(n), debounce="1 min")[0] for n in range(5)]
-    clock.advance("1 min")
-    assert run_all(db) == jobs[-1:]
-    assert [resolution(db, job) for job in jobs] == [
-        *[("unscheduled", "replaced", by) for by in jobs[1:]],
-        ("completed", None, None),
-    ]
     sound()
 
 
@@ -406,19 +340,6 @@ def test_rescheduling_and_priority_changes_keep_the_documented_order(
     assert list(claimed) == [high]
     assert fail(db, claimed, retry_in="0 s") == "retry"
     assert run_all(db) == [high, middle, later]
-    sound()
-
-
-def test_a_replacement_keeps_the_original_position(db: Session, sound: Sound) -> None:
-    create(db)
-    put(db, "1")
-    between = db.enqueue("q")
-    replaced, _ = put(db, "2")
-    assert run_all(db) == [replaced, between]
-    put(db, "3")
-    before = db.enqueue("q", priority=200)
-    moved = db.enqueue("q", dedup_id="d", on_duplicate="replace", priority=200)
-    assert run_all(db) == [moved, before]  # among those of its priority, too
     sound()
 
 

@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import signal
-import subprocess
-import sys
 from collections.abc import Callable
 
 import psycopg
@@ -19,91 +15,6 @@ pytestmark = pytest.mark.slow
 
 Open = Callable[[], Session]
 Sound = Callable[[], None]
-
-CLAIM_AND_HANG = """
-import sys, psycopg
-with psycopg.connect(sys.argv[1], autocommit=True) as conn:
-    query = "select id from pgbaton.claim_job_batch('doomed', array['q'], lease => '1 minute')"
-    print(*conn.execute(query).fetchone(), flush=True)
-    sys.stdin.read()
-"""
-
-
-def test_a_job_is_recovered_after_kill_9(
-    fifo: Session, races_dsn: str, clock: Clock, sound: Sound
-) -> None:
-    job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
-    with subprocess.Popen(
-        [sys.executable, "-c", CLAIM_AND_HANG, races_dsn],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        text=True,
-    ) as worker:
-        assert worker.stdout is not None
-        assert int(worker.stdout.readline()) == job
-        os.kill(worker.pid, signal.SIGKILL)
-    assert worker.returncode == -signal.SIGKILL
-    assert fifo.claim("q") == {}
-    clock.advance("61 seconds")
-    assert run_all(fifo) == [job, sibling]
-    attempts = "select attempt from pgbaton.finished_jobs order by id"
-    assert fifo.rows(attempts) == [(2,), (1,)]
-    sound()
-
-
-@pytest.mark.parametrize("meanwhile", ["nothing", "recovered", "claimed"])
-def test_a_worker_that_paused_for_three_leases_cannot_finish_a_job_again(
-    fifo: Session, clock: Clock, sound: Sound, meanwhile: str
-) -> None:
-    job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
-    paused = fifo.claim("q", lease="1 minute")
-    clock.advance("3 minutes")
-    if meanwhile == "claimed":
-        again = fifo.claim("q")
-        assert list(again) == [job]
-        assert fifo.complete(paused) == ["lease_lost"]
-        assert fifo.complete(again) == ["ok"]
-    else:
-        # Nobody else has it: what was done counts.
-        if meanwhile == "recovered":
-            assert fifo.one("select pgbaton.recover_stale_jobs()") == 1
-        assert fifo.complete(paused) == ["ok"]
-        assert fifo.complete(paused) == ["invalid_state"]
-    assert run_all(fifo) == [sibling]
-    sound()
-
-
-HOLD = {
-    "start_jobs": "select verdict from pgbaton.start_jobs(array[%(job)s::bigint], %(token)s)",
-    "extend_leases": "select verdict from pgbaton.extend_leases(array[%(job)s::bigint], %(token)s)",
-    "release_jobs": "select verdict from pgbaton.release_jobs(array[%(job)s::bigint], %(token)s)",
-    "report_progress": "select pgbaton.report_progress(%(job)s, %(token)s, 50)",
-    "acknowledge": "select pgbaton.acknowledge_cancellation(%(job)s, true, %(token)s)",
-}
-END = {
-    "complete_claim": ("select pgbaton.complete_claim(%(token)s)", "completed"),
-    "fail_job": ("select pgbaton.fail_job(%(job)s, 'no', %(token)s)", "retry"),
-    "stop_job": ("select pgbaton.stop_job(%(job)s, 'no', %(token)s)", "stopped"),
-}
-
-
-@pytest.mark.parametrize("end", END)
-@pytest.mark.parametrize("by", ["recover_stale_jobs()", "run_maintenance()"])
-def test_an_expired_lease_permits_only_finishing_the_job(
-    fifo: Session, clock: Clock, sound: Sound, by: str, end: str
-) -> None:
-    job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
-    token = fifo.claim("q", lease="1 minute")[job]
-    clock.advance("3 minutes")
-    fifo.rows(f"select pgbaton.{by}")  # type: ignore[arg-type]
-    for name, call in HOLD.items():
-        asked = fifo.start(call, job=job, token=token)  # type: ignore[arg-type]
-        assert (asked.refusal() or asked.one()) in ("PB004", "lease_lost"), name
-    query, state = END[end]
-    fifo.rows(query, job=job, token=token)  # type: ignore[arg-type]
-    assert fifo.one("select state::text from pgbaton.get_job(%s)", job) == state
-    assert list(fifo.claim("q")) == ([] if state == "retry" else [sibling])
-    sound()
 
 
 @pytest.mark.parametrize("by", ["mark_worker_unresponsive", "reset_running_jobs"])

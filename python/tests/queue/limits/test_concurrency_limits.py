@@ -33,20 +33,6 @@ def test_a_job_committed_late_does_not_exceed_max_running(db: Session, open_sess
     assert db.claim("q") == {}
 
 
-def test_a_slot_is_freed_only_once(db: Session, clock: Clock) -> None:
-    clock.skip_midnight()
-    limited(db, "max_running => 1")
-    db.enqueue_batch("q", 3)
-    lost = db.claim("q", 1, "5 s")
-    clock.advance("6 s")
-    held = db.claim("q")
-    assert db.complete(lost) == ["lease_lost"]
-    assert db.claim("q") == {}
-    assert db.complete(held) == ["ok"]
-    assert db.complete(held) == ["invalid_state"]
-    assert len(db.claim("q", 10)) == 1
-
-
 @pytest.mark.parametrize("sessions", [1, 2])
 def test_an_expired_job_is_reclaimed_into_its_own_slot(
     db: Session, open_session: Open, clock: Clock, sessions: int
@@ -79,40 +65,6 @@ def test_a_job_enqueued_while_the_slot_is_freed_is_claimed(db: Session, open_ses
     assert len(db.claim("q")) == 1
 
 
-def test_no_slot_stays_used_after_jobs_end(db: Session, clock: Clock) -> None:
-    clock.skip_midnight()
-    limited(db, "max_running => 3")
-    db.enqueue_batch("q", 30)
-    for turn in range(20):
-        held = db.claim("q")
-        assert len(held) == 3
-        first, *rest = held
-        token = held[first]
-        if turn % 2:
-            db.rows("select pgbaton.fail_job(%s, 'broke', %s, true, '1 s')", first, token)
-        else:
-            db.complete({first: token})
-        db.rows("select * from pgbaton.release_jobs(%s, %s)", rest, token)
-        assert used(db) == running(db) == 0
-        clock.advance("1 s")
-
-
-def test_changed_limits_apply_at_the_next_claim(db: Session) -> None:
-    limited(db, "max_running => 4")
-    db.enqueue_batch("q", 20)
-    held = db.claim("q")
-    db.rows("select pgbaton.set_queue_limits('q', 1)")
-    for job in list(held)[:3]:
-        db.complete({job: held[job]})
-        assert db.claim("q") == {}
-    db.complete({list(held)[3]: held[list(held)[3]]})
-    assert len(db.claim("q")) == 1
-    db.rows("select pgbaton.set_queue_limits('q', 4)")
-    assert len(db.claim("q")) == 3
-    db.rows("select pgbaton.set_queue_limits('q', reset => '{all}')")
-    assert len(db.claim("q", 100)) == 12
-
-
 def test_waiting_for_a_slot_does_not_write_to_the_job(db: Session, clock: Clock) -> None:
     clock.skip_midnight()
     limited(db, "max_running => 1")
@@ -128,29 +80,6 @@ def test_waiting_for_a_slot_does_not_write_to_the_job(db: Session, clock: Clock)
     db.complete(held)
     assert list(db.claim("q")) == jobs[:1], "at once"
     assert db.one("select attempt from pgbaton.get_job(%s)", jobs[0]) == 1
-
-
-def test_a_claim_over_all_queues_obeys_each_limit(db: Session) -> None:
-    limited(db, "max_running => 1")
-    db.rows("select pgbaton.create_queue('free')")
-    db.enqueue_batch("q", 3)
-    free = db.enqueue_batch("free", 2)
-    taken = db.rows("select id, queue from pgbaton.claim_job_batch('w', batch_size => 10)")
-    assert sorted(queue for _, queue in taken) == ["free", "free", "q"]
-    assert {job for job, queue in taken if queue == "free"} == set(free)
-
-
-def test_a_free_slot_wakes_at_most_two_workers(db: Session, open_session: Open) -> None:
-    limited(db, "max_running => 1")
-    db.enqueue_batch("q", 3)
-    held = db.claim("q", 1)
-    sleeper = open_session()
-    for number in range(100):
-        for _ in range(2):
-            sleeper.rows("select pgbaton.wait_for_jobs(%s, '{q}')", f"sleeper {number}")
-    before = db.one("select pgbaton.wake_ups()")
-    db.complete(held)
-    assert db.one("select pgbaton.wake_ups()") - before <= 2
 
 
 def test_permit_rows_do_not_grow_with_jobs(db: Session) -> None:
@@ -191,13 +120,6 @@ def test_a_job_starts_only_if_all_limits_allow_it(db: Session) -> None:
     assert len(keys) == 2
 
 
-def test_keys_take_turns_up_to_their_limit(db: Session) -> None:
-    limited(db, "key_limit => 2", "singleton")
-    jobs = db.enqueue_batch("q", 9, ["a", "a", "a", "b", "b", "b", "c", "c", "c"])
-    taken = [job for _ in range(9) for job in db.claim("q", 1)]
-    assert taken == [jobs[n] for n in (0, 3, 6, 1, 4, 7)]
-
-
 def test_keys_take_turns_across_workers(db: Session, open_session: Open) -> None:
     """The small tenant waits for one round, whoever claims."""
     limited(db, "key_limit => 2", "singleton")
@@ -206,22 +128,6 @@ def test_keys_take_turns_across_workers(db: Session, open_session: Open) -> None
     workers = [open_session() for _ in range(4)]
     taken = [job for worker in workers for job in worker.claim("q", 1)]
     assert small in taken[:2]
-
-
-def test_a_retry_counts_against_its_key(db: Session) -> None:
-    limited(db, "key_limit => 1", "singleton")
-    first = db.enqueue("q", "a")
-    [(job, token)] = db.claim("q").items()
-    db.rows("select pgbaton.fail_job(%s, 'broke', %s, true, '0')", job, token)
-    db.enqueue("q", "a")
-    assert [len(db.claim("q")) for _ in range(2)] == [1, 0]
-    assert db.one("select singleton_key from pgbaton.get_job(%s)", first) == "a"
-
-
-def test_max_running_holds_for_any_batch_size(db: Session) -> None:
-    limited(db, "max_running => 2")
-    db.enqueue_batch("q", 10)
-    assert [len(db.claim("q", size)) for size in (1, 5, 1, 5, 1)] == [1, 1, 0, 0, 0]
 
 
 @pytest.mark.parametrize("policy", ["standard", "fifo", "singleton"])

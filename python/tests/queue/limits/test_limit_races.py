@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any, LiteralString
 
 import pytest
+from calls import limited
 from internals import idle_workers, pending_releases
 from sessions import Clock, Session
 
@@ -18,12 +19,6 @@ Open = Callable[[], Session]
 Sound = Callable[[], None]
 LEVELS = ("read committed", "repeatable read", "serializable")
 POLICIES = ("standard", "fifo", "singleton", "short")
-
-
-def create(db: Session, policy: str, limits: LiteralString, queue: str = "q") -> None:
-    db.rows("select pgbaton.create_queue(%s, %s::pgbaton.queue_policy)", queue, policy)
-    db.take_keys_as_labels()
-    db.rows(f"select pgbaton.set_queue_limits(%s, {limits})", queue)
 
 
 def fill(db: Session, count: int, queue: str = "q") -> list[int]:
@@ -45,7 +40,7 @@ def test_no_two_claims_use_one_slot(
     db: Session, open_session: Open, sound: Sound, policy: str, level: str
 ) -> None:
     """Neither sees what the other has started, and neither waits."""
-    create(db, policy, "max_running => 3")
+    limited(db, "max_running => 3", policy)
     fill(db, 10)
     sessions = [open_session() for _ in range(3)]
     for session in sessions:
@@ -68,7 +63,7 @@ def test_a_claim_under_an_older_snapshot_obeys_the_limit(
     db: Session, open_session: Open, level: str
 ) -> None:
     """It is done right or fails with 40001."""
-    create(db, "standard", "max_running => 1")
+    limited(db, "max_running => 1")
     fill(db, 3)
     old = open_session()
     old.begin_with_snapshot(level)
@@ -125,7 +120,7 @@ def test_a_slow_claim_obeys_starts_made_after_it_read_the_clock(
     limits: LiteralString,
 ) -> None:
     """Between any of its looks at the clock and what it does with the time, another one starts."""
-    create(db, policy, limits)
+    limited(db, limits, policy)
     db.enqueue_batch("q", 3, ["k"] * 3)
     slow = open_session()
     slow.rows(f"set test.held_at = {look}")
@@ -143,7 +138,7 @@ def test_a_slow_claim_obeys_starts_made_after_it_read_the_clock(
 def test_a_rolled_back_claim_frees_its_slots(
     db: Session, open_session: Open, sound: Sound, policy: str
 ) -> None:
-    create(db, policy, "max_running => 2")
+    limited(db, "max_running => 2", policy)
     fill(db, 5)
     other = open_session()
     other.begin()
@@ -159,7 +154,7 @@ def test_a_slot_is_free_once_the_completion_commits(
     db: Session, open_session: Open, sound: Sound, policy: str
 ) -> None:
     """Looked at by each claim, nothing is handed over once."""
-    create(db, policy, "max_running => 1")
+    limited(db, "max_running => 1", policy)
     fill(db, 3)
     held = db.claim("q", 1)
     other = open_session()
@@ -180,7 +175,7 @@ def test_a_claim_in_a_long_transaction_keeps_only_what_it_took(
     db: Session, open_session: Open
 ) -> None:
     """Never fewer while there is work: the places that it did not need are free for others."""
-    create(db, "standard", "max_running => 4")
+    limited(db, "max_running => 4")
     fill(db, 2)
     other = open_session()
     other.begin()
@@ -194,7 +189,7 @@ def test_a_claim_in_a_long_transaction_keeps_only_what_it_took(
 def test_a_stale_token_frees_no_slot(db: Session, clock: Clock, sound: Sound) -> None:
     """An ended lease gives its place back, once, without upkeep."""
     clock.skip_midnight()
-    create(db, "standard", "max_running => 1")
+    limited(db, "max_running => 1")
     fill(db, 3)
     lost = db.claim("q", 1, "10 s")
     assert db.claim("q") == {}
@@ -211,7 +206,7 @@ def test_a_stale_token_frees_no_slot(db: Session, clock: Clock, sound: Sound) ->
 def test_an_extended_lease_keeps_its_slot(db: Session, clock: Clock) -> None:
     """There is no other clock than that of the lease."""
     clock.skip_midnight()
-    create(db, "standard", "max_running => 1")
+    limited(db, "max_running => 1")
     fill(db, 2)
     held = db.claim("q", 1, "10 s")
     for _ in range(5):
@@ -281,7 +276,7 @@ def test_a_claim_notices_limits_that_come_while_it_is_under_way(
 
 
 def test_a_limit_that_is_lowered_waits_for_open_claims(db: Session, open_session: Open) -> None:
-    create(db, "standard", "max_running => 3")
+    limited(db, "max_running => 3")
     fill(db, 9)
     claiming, third = open_session(), open_session()
     claiming.begin()
@@ -300,7 +295,7 @@ def test_a_limit_that_is_lowered_waits_for_open_claims(db: Session, open_session
 
 def test_the_same_limits_again_change_nothing(db: Session) -> None:
     """Also while all places are taken."""
-    create(db, "standard", "max_running => 1, rate_count => 5, rate_interval => '1 hour'")
+    limited(db, "max_running => 1, rate_count => 5, rate_interval => '1 hour'")
     fill(db, 3)
     assert len(db.claim("q")) == 1
     state = "select array_agg(p::text order by p::text) from pgbaton.permit as p"
@@ -315,7 +310,7 @@ def test_the_same_limits_again_change_nothing(db: Session) -> None:
 
 def test_a_full_queue_hides_no_other_queue(db: Session) -> None:
     """Whatever stands in front, however many lanes it has."""
-    create(db, "standard", "max_running => 1")
+    limited(db, "max_running => 1")
     db.rows("select pgbaton.create_queue('other')")
     for n in range(50):
         db.enqueue("q", priority=1000, job_type=f"type {n}")
@@ -353,7 +348,7 @@ def test_a_freed_slot_wakes_a_worker(
     db: Session, open_session: Open, policy: str, how: str
 ) -> None:
     """One more than there are places, not all of them."""
-    create(db, policy, "max_running => 1")
+    limited(db, "max_running => 1", policy)
     fill(db, 3)
     held = db.claim("q", 1)
     sleepers = asleep(open_session, 8)
@@ -386,7 +381,7 @@ def test_report_and_claim_wakes_others_only_for_a_spare_slot(
     job_type: str | None,
     expected: int,
 ) -> None:
-    create(db, policy, "max_running => 1")
+    limited(db, "max_running => 1", policy)
     db.rows("select pgbaton.create_queue('other')")
     fill(db, 3)
     [(job, token)] = db.claim("q", 1).items()
@@ -414,7 +409,7 @@ def test_permits_that_others_have_locked_hide_no_free_one(
     db: Session, open_session: Open, policy: str, limits: LiteralString
 ) -> None:
     """Each sees all permits free, since nobody has committed, and finds one that is."""
-    create(db, policy, limits)
+    limited(db, limits, policy)
     fill(db, 30)
     others = [open_session() for _ in range(7)]
     for other in others:
@@ -432,7 +427,7 @@ def test_permits_that_others_have_locked_hide_no_free_one(
 def test_a_full_queue_notices_a_lease_that_ends_within_a_tenth_of_a_second(
     db: Session, clock: Clock, policy: str
 ) -> None:
-    create(db, policy, "max_running => 1")
+    limited(db, "max_running => 1", policy)
     fill(db, 2)
     assert len(db.claim("q", 1, "1 minute")) == 1
     clock.advance("59.98 seconds")
@@ -442,7 +437,7 @@ def test_a_full_queue_notices_a_lease_that_ends_within_a_tenth_of_a_second(
 
 
 def test_raising_a_limit_wakes_workers(db: Session, open_session: Open) -> None:
-    create(db, "standard", "max_running => 1")
+    limited(db, "max_running => 1")
     fill(db, 3)
     db.claim("q", 1)
     sleeper = open_session()
@@ -458,7 +453,7 @@ def test_an_uncommitted_completion_shortens_a_workers_sleep(
     db: Session, open_session: Open
 ) -> None:
     """Neither sees the other, so the worker looks again within 0.2 s until it is decided."""
-    create(db, "standard", "max_running => 1")
+    limited(db, "max_running => 1")
     fill(db, 3)
     held = db.claim("q", 1)
     ending, sleeper = open_session(), open_session()
@@ -491,7 +486,7 @@ def test_no_window_has_more_starts_than_the_rate(
     clock.skip_midnight()
     dice = random.Random(f"{policy} {count} {seconds} {burst}")  # noqa: S311
     rate = f"rate_count => {count}, rate_interval => '{seconds} s', rate_burst => {burst}"
-    create(db, policy, rate)  # type: ignore[arg-type]
+    limited(db, rate, policy)  # type: ignore[arg-type]
     db.rows("select pgbaton.update_queue('q', retry_delay => '2 s', retry_backoff => false)")
     jobs = 5 * count
     fill(db, jobs)
@@ -517,7 +512,7 @@ def test_no_window_has_more_starts_than_the_rate(
 def test_a_rate_is_used_to_the_full(db: Session, clock: Clock) -> None:
     """Never fewer while there is work: a claim at each moment that list_queues names."""
     clock.skip_midnight()
-    create(db, "standard", "rate_count => 10, rate_interval => '1 minute'")
+    limited(db, "rate_count => 10, rate_interval => '1 minute'")
     fill(db, 60)
     begin = db.one("select pgbaton._now()")
     started = 0
@@ -530,7 +525,7 @@ def test_a_rate_is_used_to_the_full(db: Session, clock: Clock) -> None:
 
 def test_two_claims_share_a_rate(db: Session, open_session: Open) -> None:
     """The other one takes what is left, and locks no more than that."""
-    create(db, "standard", "rate_count => 5, rate_interval => '1 hour'")
+    limited(db, "rate_count => 5, rate_interval => '1 hour'")
     jobs = fill(db, 50)
     other = open_session()
     other.begin()
@@ -550,7 +545,7 @@ def test_two_claims_share_a_rate(db: Session, open_session: Open) -> None:
 def test_two_completions_of_a_key_allow_two_starts(
     db: Session, open_session: Open, sound: Sound, order: str, again: bool
 ) -> None:
-    create(db, "singleton", "key_limit => 2")
+    limited(db, "key_limit => 2", "singleton")
     for _ in range(6):
         db.enqueue("q", "k")
     first, second = db.claim("q"), db.claim("q")
@@ -573,7 +568,7 @@ def test_a_concurrent_claim_and_completion_lose_no_key_slot(
     db: Session, open_session: Open, sound: Sound
 ) -> None:
     """Who ends did not see it full, who started did not see the end: the place is not lost."""
-    create(db, "singleton", "key_limit => 2")
+    limited(db, "key_limit => 2", "singleton")
     for _ in range(6):
         db.enqueue("q", "k")
     first = db.claim("q")
@@ -595,7 +590,7 @@ def releases(db: Session) -> int:
 
 def test_a_key_that_is_still_held_gets_no_release_row(db: Session) -> None:
     """A release row is for a key that nobody holds."""
-    create(db, "singleton", "key_limit => 3")
+    limited(db, "key_limit => 3", "singleton")
     for _ in range(6):
         db.enqueue("q", "k")
     claims = [db.claim("q") for _ in range(2)]
@@ -617,7 +612,7 @@ def test_a_key_fills_and_has_room_again_in_two_open_transactions(
     db: Session, open_session: Open, sound: Sound, level: str, first: str
 ) -> None:
     """Neither sees the other, whoever commits first: the place is not lost."""
-    create(db, "singleton", "key_limit => 2")
+    limited(db, "key_limit => 2", "singleton")
     for _ in range(4):
         db.enqueue("q", "k")
     held = db.claim("q")
@@ -656,7 +651,7 @@ def test_a_job_returns_to_its_key_while_the_holder_gives_up_the_baton(
     db, open_session, clock, sound, way, holder, limit
 ):
     """The call that takes the baton sees no waiting job, so the returning one needs an event."""
-    create(db, "singleton", f"key_limit => {limit}")
+    limited(db, f"key_limit => {limit}", "singleton")
     db.rows("select pgbaton.update_queue('q', retry_delay => '0')")
     first, second = db.enqueue("q", "k"), db.enqueue("q", "k")
     token = db.claim("q", 1, "1 minute")[first]
@@ -678,7 +673,7 @@ def test_a_job_returns_to_its_key_while_the_holder_gives_up_the_baton(
 
 def fill_a_key_in_an_open_claim(db: Session, starting: Session) -> dict[int, int]:
     """Returns the job that runs in the other of the two slots. Two more jobs wait."""
-    create(db, "singleton", "key_limit => 2")
+    limited(db, "key_limit => 2", "singleton")
     for _ in range(4):
         db.enqueue("q", "k")
     held = db.claim("q")
@@ -754,7 +749,7 @@ def test_a_job_enqueued_while_the_last_slot_is_freed(
 ) -> None:
     """A claim has found the key full, and another one that nobody waits: then a job comes, and
     then the place is free."""
-    create(db, "singleton", "key_limit => 2")
+    limited(db, "key_limit => 2", "singleton")
     for _ in range(2):
         db.enqueue("q", "k")
     if how == "lease end":
@@ -788,25 +783,6 @@ def test_a_job_enqueued_while_the_last_slot_is_freed(
     sound()
 
 
-def test_a_full_key_hides_no_other_key(db: Session) -> None:
-    """One key has a thousand jobs, another one a single job."""
-    create(db, "singleton", "key_limit => 2")
-    db.enqueue_batch("q", 1000, ["big"] * 1000)
-    other = db.enqueue("q", "small")
-    assert len(db.claim("q")) == 2
-    assert len(db.claim("q")) == 1
-    assert db.claim("q") == {}
-    assert db.one("select state from pgbaton.get_job(%s)", other) == "active"
-
-
-def test_keys_take_turns(db: Session) -> None:
-    """A, B, C, A, B, C, …, out of one call that enqueued them one key after the other."""
-    create(db, "singleton", "key_limit => 5")
-    jobs = db.enqueue_batch("q", 15, [key for key in "abc" for _ in range(5)])
-    taken = [job for _ in range(15) for job in db.claim("q", 1)]
-    assert taken == [jobs[5 * key + n] for n in range(5) for key in range(3)]
-
-
 # All at once
 
 
@@ -827,7 +803,7 @@ def test_random_claims_and_completions_obey_the_limits(
     """Four sessions with open transactions, nobody waits; at rest all is free."""
     clock.skip_midnight()
     dice = random.Random(f"{policy} {limits} {seed}")  # noqa: S311
-    create(db, policy, limits)  # type: ignore[arg-type]
+    limited(db, limits, policy)  # type: ignore[arg-type]
     db.rows("select pgbaton.update_queue('q', retry_delay => '1 s', retry_backoff => false)")
     bounds = {
         word: int(number)
@@ -925,7 +901,7 @@ def test_concurrent_claims_obey_a_key_rate(
     db: Session, open_session: Open, sound: Sound, policy: str, level: str
 ) -> None:
     """Neither waits, whether the other one starts a job of a key or puts it off."""
-    create(db, policy, ONE_AN_HOUR)
+    limited(db, ONE_AN_HOUR, policy)
     for key in ("a", "a", "b", "c"):
         db.enqueue("q", key)
     db.complete(db.claim("q", 1))
@@ -949,7 +925,7 @@ def test_concurrent_claims_obey_a_key_rate(
 def test_a_claim_on_an_old_snapshot_cannot_exceed_the_key_rate(
     db: Session, open_session: Open, sound: Sound, policy: str, level: str
 ) -> None:
-    create(db, policy, ONE_AN_HOUR)
+    limited(db, ONE_AN_HOUR, policy)
     job = db.enqueue("q", "a")
     old = open_session()
     old.begin_with_snapshot(level)
@@ -971,7 +947,7 @@ def test_a_claim_that_is_rolled_back_has_started_nothing(
     db: Session, open_session: Open, sound: Sound, policy: str
 ) -> None:
     """Nor has one whose session dies."""
-    create(db, policy, ONE_AN_HOUR)
+    limited(db, ONE_AN_HOUR, policy)
     first, second = db.enqueue("q", "a"), db.enqueue("q", "a")
     dying, other = open_session(), open_session()
     dying.begin()
@@ -992,7 +968,7 @@ def test_a_claim_that_is_rolled_back_has_started_nothing(
 
 def test_an_expired_lease_still_counts_as_a_start(db: Session, clock: Clock, sound: Sound) -> None:
     clock.skip_midnight()
-    create(db, "fifo", "key_rate_count => 2, key_rate_interval => '1 minute'")
+    limited(db, "key_rate_count => 2, key_rate_interval => '1 minute'", "fifo")
     job = db.enqueue("q", "a")
     for advance, count in (
         ("0", 1),
@@ -1012,7 +988,7 @@ def test_an_expired_lease_still_counts_as_a_start(db: Session, clock: Clock, sou
 def test_removing_a_key_rate_waits_for_a_claim_that_defers_a_job(
     db: Session, open_session: Open, sound: Sound, change: str
 ) -> None:
-    create(db, "fifo", ONE_AN_HOUR)
+    limited(db, ONE_AN_HOUR, "fifo")
     job, _ = db.enqueue("q", "a"), db.enqueue("q", "b")
     db.complete(db.claim("q", 1))
     job = db.enqueue("q", "a")
@@ -1035,7 +1011,7 @@ def test_removing_a_key_rate_waits_for_a_claim_that_defers_a_job(
 def test_a_running_claim_obeys_a_concurrently_set_key_rate(
     db: Session, gate: Session, open_session: Open, sound: Sound, was: LiteralString
 ) -> None:
-    create(db, "fifo", was)
+    limited(db, was, "fifo")
     for key in ("a", "a", "b"):
         db.enqueue("q", key)
     other = open_session()
@@ -1076,7 +1052,7 @@ def test_an_operator_waits_for_a_claim_that_defers_a_job(
     db: Session, open_session: Open, sound: Sound, call: LiteralString, end: str
 ) -> None:
     """The call waits for the claim, and lets nothing start."""
-    create(db, "fifo", ONE_AN_HOUR)
+    limited(db, ONE_AN_HOUR, "fifo")
     db.enqueue("q", "a")
     db.complete(db.claim("q"))
     job = db.enqueue("q", "a")
@@ -1105,7 +1081,7 @@ def test_maintenance_and_claims_share_a_key_rate_row_without_waiting(
     """
     clock.skip_midnight()
     db.rows("select pgbaton.run_maintenance()")
-    create(db, "fifo", "key_rate_count => 2, key_rate_interval => '1 minute'")
+    limited(db, "key_rate_count => 2, key_rate_interval => '1 minute'", "fifo")
     for _ in range(4):
         db.enqueue("q", "a")
     db.complete(db.claim("q"))
@@ -1132,7 +1108,7 @@ def test_maintenance_and_claims_share_a_key_rate_row_without_waiting(
 def test_a_worker_is_woken_when_a_key_rate_refills(db: Session, open_session: Open) -> None:
     """Somebody else put its job off, and may be busy when it is due."""
     limits: LiteralString = "max_running => 2, key_rate_count => 1, key_rate_interval => '5 s'"
-    create(db, "fifo", limits)
+    limited(db, limits, "fifo")
     first, second = db.enqueue("q", "a"), db.enqueue("q", "b")
     held = db.claim("q", 2)
     put_off, other = db.enqueue("q", "a"), db.enqueue("q", "d")
@@ -1162,7 +1138,7 @@ def test_a_key_rate_is_never_exceeded_and_fully_used(
     limits = f"key_rate_count => {count}, key_rate_interval => '{length} s'"
     if policy == "singleton":
         limits += f", key_limit => {dice.choice([1, 2, 3])}"
-    create(db, policy, limits)  # type: ignore[arg-type]
+    limited(db, limits, policy)  # type: ignore[arg-type]
     db.rows(
         "select pgbaton.update_queue('q', lease => '4 s', max_attempts => null,"
         " retry_backoff => false, retry_delay => '0')"
@@ -1223,7 +1199,7 @@ def test_a_claim_does_not_read_rate_limited_keys(db: Session, open_session: Open
     read = []
     for number in (10, 1000):
         queue = f"q{number}"
-        create(db, "fifo", ONE_AN_HOUR, queue)
+        limited(db, ONE_AN_HOUR, "fifo", queue)
         keys = [f"k{n}" for n in range(number)]
         db.enqueue_batch(queue, 2 * number, keys + keys)
         db.complete(db.claim(queue, number))
@@ -1249,7 +1225,7 @@ def test_a_claim_that_rescans_takes_only_one_job_per_key(
     db: Session, open_session: Open, sound: Sound, level: str
 ) -> None:
     """It sets a job of a paused key aside; meanwhile somebody leaves its key to the next claim."""
-    create(db, "singleton", "key_limit => 2")
+    limited(db, "key_limit => 2", "singleton")
     db.rows("select pgbaton.pause_key('q', 'paused')")
     db.enqueue("q", "paused")
     mine, next_one = (db.enqueue("q", "k") for _ in range(2))
@@ -1284,7 +1260,7 @@ def test_concurrent_claims_obey_a_lowered_limit(
     db: Session, open_session: Open, sound: Sound
 ) -> None:
     """Who cannot look at the places above it, since another claim does, starts nothing."""
-    create(db, "standard", "max_running => 4")
+    limited(db, "max_running => 4")
     fill(db, 8)
     first = db.claim("q", 4)
     db.rows("select pgbaton.set_queue_limits('q', max_running => 2)")

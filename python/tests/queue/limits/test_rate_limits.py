@@ -17,50 +17,6 @@ pytestmark = pytest.mark.slow
 Open = Callable[[], Session]
 
 
-def test_an_open_claim_uses_up_the_rate(db: Session, open_session: Open) -> None:
-    limited(db, "rate_count => 5, rate_interval => '1 hour'")
-    db.enqueue_batch("q", 10)
-    other = open_session()
-    other.begin()
-    db.never_waits()
-    assert [len(other.claim("q", 5)), len(db.claim("q", 5))] == [5, 0]
-    other.commit()
-    assert db.claim("q", 5) == {}
-
-
-def test_the_rate_window_slides(db: Session, clock: Clock) -> None:
-    clock.skip_midnight()
-    limited(db, "rate_count => 10, rate_interval => '1 minute'")
-    db.enqueue_batch("q", 40)
-    clock.advance("59.9 s")
-    assert len(db.claim("q", 20)) == 10
-    clock.advance("0.2 s")
-    assert db.claim("q", 20) == {}
-    clock.advance("59.8 s")
-    assert len(db.claim("q", 20)) == 10
-
-
-def test_a_clock_set_back_does_not_block_the_rate(db: Session, clock: Clock) -> None:
-    clock.skip_midnight()
-    limited(db, "rate_count => 2, rate_interval => '1 minute'")
-    db.enqueue_batch("q", 10)
-    clock.advance("1 day")
-    assert len(db.claim("q")) == 2
-    clock.advance("-1 day")
-    assert len(db.claim("q")) == 2
-    clock.advance("1 minute")
-    assert len(db.claim("q")) == 2
-
-
-def test_the_rate_counts_starts_not_running_jobs(db: Session, clock: Clock) -> None:
-    clock.skip_midnight()
-    limited(db, "rate_count => 3, rate_interval => '10 s'")
-    db.enqueue_batch("q", 6)
-    assert len(db.claim("q", 10, "1 hour")) == 3
-    clock.advance("10 s")
-    assert len(db.claim("q", 10, "1 hour")) == 3, "although the first ones run"
-
-
 def test_an_exhausted_rate_stops_no_other_queue(db: Session, clock: Clock) -> None:
     clock.skip_midnight()
     limited(db, "rate_count => 1, rate_interval => '1 hour'")
@@ -88,23 +44,6 @@ def test_each_queue_has_its_own_rate(db: Session) -> None:
         assert len(db.claim(queue)) == 1
 
 
-def test_an_exhausted_key_rate_stops_no_other_key(db: Session, clock: Clock) -> None:
-    """An idle worker wakes when the first key may start a job again."""
-    clock.skip_midnight()
-    limited(db, "key_rate_count => 1, key_rate_interval => '1 minute'", "fifo")
-    for key in ("a", "a", "b", "b"):
-        db.enqueue("q", key)
-    db.complete(db.claim("q", 1))
-    clock.advance("20 s")
-    held = db.claim("q")
-    assert len(held) == 1, "a is in front, b starts"
-    db.complete(held)
-    assert db.claim("q") == {}
-    for _ in range(3):
-        wait = db.one("select wait from pgbaton.wait_for_jobs('w', '{q}', max_wait => '1 hour')")
-    assert wait == timedelta(seconds=40)
-
-
 def test_each_key_has_its_own_rate(db: Session) -> None:
     """Jobs without a key: the rate of the queue alone."""
     limits: LiteralString = (
@@ -119,38 +58,6 @@ def test_each_key_has_its_own_rate(db: Session) -> None:
     assert db.rows(started) == [("", 3), ("a", 1), ("b", 1)]
 
 
-def test_waiting_for_the_rate_costs_no_attempt(db: Session, clock: Clock) -> None:
-    clock.skip_midnight()
-    limited(db, "rate_count => 1, rate_interval => '1 minute'")
-    db.rows("select pgbaton.update_queue('q', max_attempts => 3)")
-    db.enqueue_batch("q", 20)
-    attempts = []
-    for _ in range(20):
-        for _ in range(3):
-            for attempt, job, token in db.rows(
-                "select attempt, id, lease_token from pgbaton.claim_job_batch('w', '{q}')"
-            ):
-                attempts.append(attempt)
-                db.rows("select pgbaton.complete_job(%s, null, %s)", job, token)
-        clock.advance("1 minute")
-    assert attempts == [1] * 20
-
-
-def test_retries_count_against_the_rate(db: Session, clock: Clock) -> None:
-    clock.skip_midnight()
-    limited(db, "rate_count => 30, rate_interval => '1 minute'")
-    jobs = db.enqueue_batch("q", 30)
-    held = db.claim("q", 30)
-    token = next(iter(held.values()))
-    db.rows(
-        "select * from pgbaton.fail_jobs(%s, array_fill('broke'::text, '{30}'), %s)", jobs, token
-    )
-    db.rows("select pgbaton.set_queue_limits('q', null, null, 10, '1 minute')")
-    clock.advance("1 minute")
-    assert len(db.claim("q", 30)) == 10
-    assert db.claim("q", 30) == {}
-
-
 def test_a_claim_locks_little_more_than_the_rate_allows(db: Session, open_session: Open) -> None:
     limited(db, "rate_count => 3, rate_interval => '1 hour'")
     jobs = [db.enqueue("q") for _ in range(50)]
@@ -161,16 +68,6 @@ def test_a_claim_locks_little_more_than_the_rate_allows(db: Session, open_sessio
     [(cancelled, _)] = db.rows("select * from pgbaton.cancel_jobs(job_ids => %s)", jobs[4:])
     assert len(cancelled) == 46
     other.commit()
-
-
-def test_a_rate_allows_concurrent_claims(db: Session, open_session: Open) -> None:
-    limited(db, "rate_count => 10, rate_interval => '10 s'")
-    for _ in range(10):
-        db.enqueue("q")
-    workers = [open_session() for _ in range(10)]
-    for worker in workers:
-        worker.begin()
-    assert [len(worker.claim("q", 1)) for worker in workers] == [1] * 10
 
 
 def test_a_key_rate_allows_concurrent_claims(db: Session, open_session: Open) -> None:

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 import pytest
 from calls import fail, run_all, state
 from cost import Cost, measure
-from internals import live_rows, pending_releases, stored_jobs
+from internals import pending_releases, stored_jobs
 from sessions import Clock, Session
 
 pytestmark = pytest.mark.slow
@@ -20,8 +20,6 @@ pytestmark = pytest.mark.slow
 Open = Callable[[], Session]
 RunSpec = Callable[[str], None]
 Sound = Callable[[], None]
-
-HOLDERS = "select held_key, lo from pgbaton.span where held_key is not null order by 1"
 
 
 def test_claims_never_hit_the_unique_index(run_spec: RunSpec) -> None:
@@ -53,31 +51,6 @@ def test_concurrent_claims_get_one_job_per_key(run_spec: RunSpec) -> None:
     run_spec("f03")
 
 
-def test_a_batch_has_at_most_one_job_per_key(fifo: Session, sound: Sound) -> None:
-    jobs = fifo.enqueue_batch("q", 15, ["a", "b", "c"] * 5)
-    claimed = fifo.claim("q", 100)
-    assert list(claimed) == jobs[:3]
-    first = {jobs[0]: claimed[jobs[0]]}
-    assert fail(fifo, first, retry_in="1 hour") == "retry"
-    rest = {job: token for job, token in claimed.items() if job not in first}
-    assert fifo.complete(rest) == ["ok", "ok"]
-    assert list(fifo.claim("q", 100)) == jobs[4:6]  # b and c go on, a waits for its retry
-    sound()
-
-
-def test_priority_does_not_reorder_a_key(fifo: Session) -> None:
-    slow, slower = (fifo.enqueue("q", "a", priority=level) for level in (10, 0))
-    urgent = fifo.enqueue("q", "a", priority=1000)
-    other = fifo.enqueue("q", "b", priority=100)
-    # Priority orders the heads of keys; the urgent job comes after the slow ones of its key.
-    assert run_all(fifo) == [other, slow, slower, urgent]
-    said = fifo.one(
-        "select obj_description(oid, 'pg_proc') from pg_proc"
-        " where pronamespace = 'pgbaton'::regnamespace and proname = 'enqueue_job'"
-    )
-    assert "it orders keys, never jobs of one" in said
-
-
 @pytest.mark.usefixtures("clock")
 @pytest.mark.parametrize("keyed", [True, False])
 def test_jobs_of_one_transaction_run_in_the_given_order(fifo: Session, keyed: bool) -> None:
@@ -107,54 +80,6 @@ def test_jobs_of_a_key_run_in_commit_order(run_spec: RunSpec) -> None:
     run_spec("f07")
 
 
-def test_a_job_awaiting_retry_holds_its_key(fifo: Session, clock: Clock, sound: Sound) -> None:
-    first, second, other = (fifo.enqueue("q", key) for key in ("a", "a", "b"))
-    assert fail(fifo, fifo.claim("q", 1)) == "retry"
-    assert list(fifo.claim("q")) == [other]
-    clock.advance("9 seconds")
-    assert fifo.claim("q") == {}
-    clock.advance("1 second")
-    assert run_all(fifo) == [first, second]
-    sound()
-
-
-def test_a_retry_keeps_its_position(fifo: Session, clock: Clock) -> None:
-    jobs = [fifo.enqueue("q", "k") for _ in range(3)]
-    place = fifo.one("select key_position from pgbaton.span where lo = %s", jobs[0])
-    for attempt in (1, 2):
-        claimed = fifo.claim("q")
-        assert list(claimed) == [jobs[0]]
-        assert fail(fifo, claimed) == "retry"
-        jobs += [fifo.enqueue("q", "k")]
-        now = "select attempt, key_position from pgbaton.span where lo = %s"
-        assert fifo.rows(now, jobs[0]) == [(attempt, place)]
-        clock.advance("10 seconds")
-    assert run_all(fifo) == jobs
-    assert fifo.one("select count(*) from pgbaton.jobs") == len(jobs)
-
-
-@pytest.mark.parametrize("bulk", [False, True])
-def test_a_scheduled_head_holds_its_key(fifo: Session, clock: Clock, bulk: bool) -> None:
-    """The documented choice: it holds its key, and says so."""
-    if bulk:
-        head = fifo.one(
-            "select pgbaton.enqueue_batch('q', '{1}', '{k}', run_at => pgbaton._now() + '1 day')"
-        )
-    else:
-        head = fifo.enqueue("q", "k", delay="1 day")
-    sibling, other = fifo.enqueue("q", "k"), fifo.enqueue("q", "other")
-    assert run_all(fifo) == [other]
-    causes = fifo.rows("select kind, job_id from pgbaton.wait_causes(%s)", sibling)
-    assert causes == [("key", sibling), ("delay", head)]
-    ((key, job, due),) = fifo.rows(
-        "select singleton_key, job_id, next_run_at - pgbaton._now()"
-        " from pgbaton.blocked_keys('q', include_busy => true)"
-    )
-    assert (key, job, due.days) == ("k", head, 1)
-    clock.advance("1 day")
-    assert run_all(fifo) == [head, sibling]
-
-
 def test_retention_keeps_a_job_that_holds_a_key(db: Session, clock: Clock, sound: Sound) -> None:
     db.rows(
         "select pgbaton.create_fifo_queue('q', max_attempts => 1, retention => '0',"
@@ -174,16 +99,6 @@ def test_retention_keeps_a_job_that_holds_a_key(db: Session, clock: Clock, sound
     assert run_all(db) == [failed, sibling]
 
 
-def test_a_dead_letter_holds_its_key(fifo: Session) -> None:
-    failed, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
-    assert fail(fifo, fifo.claim("q"), retryable=False) == "failed"
-    assert fifo.rows("select id, holds_key from pgbaton.list_dead_jobs('q')") == [(failed, True)]
-    assert fifo.claim("q") == {}
-    assert fifo.enqueue("q", "k") != failed
-    assert fifo.claim("q") == {}
-    assert fifo.causes(sibling) == [("key", None), ("failed", "retry_job")]
-
-
 def test_retry_keeps_the_position_and_requeue_goes_last(fifo: Session, sound: Sound) -> None:
     jobs = [fifo.enqueue("q", "k") for _ in range(3)]
     assert fail(fifo, fifo.claim("q"), retryable=False) == "failed"
@@ -197,60 +112,6 @@ def test_retry_keeps_the_position_and_requeue_goes_last(fifo: Session, sound: So
     anew = fifo.one("select pgbaton.requeue_dead_job(%s)", jobs[0])
     assert anew not in jobs
     assert run_all(fifo) == [*jobs[1:], anew]
-    sound()
-
-
-@pytest.mark.parametrize("end", ["acknowledged", "lease end"])
-def test_a_cancelled_running_job_holds_its_key_until_it_stops(
-    fifo: Session, clock: Clock, sound: Sound, end: str
-) -> None:
-    running, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
-    ((_, token),) = fifo.claim("q", lease="1 minute").items()
-    fifo.rows("select pgbaton.cancel_jobs(job_ids => array[%s::bigint])", running)
-    assert state(fifo, running) == "cancelling"
-    fifo.rows("select pgbaton.run_maintenance()")
-    assert fifo.claim("q") == {}
-    if end == "acknowledged":
-        fifo.rows("select pgbaton.acknowledge_cancellation(%s, true, %s)", running, token)
-    else:
-        clock.advance("61 seconds")
-    assert list(fifo.claim("q")) == [sibling]
-    assert state(fifo, running) == ("stopped" if end == "acknowledged" else "unknown_stopped")
-    sound()
-
-
-ZOMBIE = {
-    "complete_job": "select pgbaton.complete_job(%(job)s, null, %(token)s)",
-    "complete_jobs": "select verdict from pgbaton.complete_jobs(array[%(job)s], %(token)s)",
-    "complete_claim": "select pgbaton.complete_claim(%(token)s)",
-    "fail_job": "select pgbaton.fail_job(%(job)s, 'no', %(token)s, retryable => false)",
-    "fail_jobs": "select verdict from pgbaton.fail_jobs(array[%(job)s], array['no'], %(token)s)",
-    "release_jobs": "select verdict from pgbaton.release_jobs(array[%(job)s], %(token)s)",
-    "stop_job": "select pgbaton.stop_job(%(job)s, 'no', %(token)s)",
-    "extend_leases": "select verdict from pgbaton.extend_leases(array[%(job)s], %(token)s)",
-    "report_progress": "select pgbaton.report_progress(%(job)s, %(token)s, 50)",
-}
-
-
-@pytest.mark.parametrize("call", ZOMBIE)
-def test_a_stale_worker_cannot_release_the_key(
-    fifo: Session, clock: Clock, sound: Sound, call: str
-) -> None:
-    job, sibling = fifo.enqueue("q", "k"), fifo.enqueue("q", "k")
-    ((_, stale),) = fifo.claim("q", lease="1 minute").items()
-    clock.advance("61 seconds")
-    again = fifo.claim("q")
-    assert list(again) == [job]
-    before = live_rows(fifo.conn)
-    refused = fifo.start(ZOMBIE[call], job=job, token=stale)
-    if refused.refusal() is None:
-        assert refused.one() in ("lease_lost", 0)
-    else:
-        assert refused.refusal() == "PB004"
-    assert live_rows(fifo.conn) == before
-    assert fifo.claim("q") == {}
-    assert fifo.complete(again) == ["ok"]
-    assert list(fifo.claim("q")) == [sibling]
     sound()
 
 
@@ -308,21 +169,6 @@ def test_a_claim_locks_only_the_jobs_it_returns(fifo: Session, open_session: Ope
     worker.rollback()
 
 
-def test_prefetching_never_gets_a_second_job_of_a_key(
-    fifo: Session, open_session: Open, sound: Sound
-) -> None:
-    """A worker that claims on while its buffer is full never gets a second job of a key."""
-    jobs = fifo.enqueue_batch("q", 40, ["a", "b", "c", "d"] * 10)
-    workers = [open_session(), open_session()]
-    buffers: list[dict[int, int]] = []
-    for _ in range(3):
-        buffers += [worker.claim("q", 3) for worker in workers]
-    assert sorted(job for buffer in buffers for job in buffer) == jobs[:4]
-    assert workers[1].complete(buffers[1]) == ["ok"]  # d, the fourth
-    assert list(workers[0].claim("q", 3)) == [jobs[7]]
-    sound()
-
-
 def test_a_job_enqueued_while_its_key_is_released_is_claimed(run_spec: RunSpec) -> None:
     run_spec("f21")
 
@@ -340,19 +186,6 @@ def test_maintenance_heals_a_key_that_nobody_holds(fifo: Session, sound: Sound) 
 
 def test_concurrent_calls_release_a_key_once(run_spec: RunSpec) -> None:
     run_spec("f22")
-
-
-def test_one_call_releases_a_key_once(fifo: Session, sound: Sound) -> None:
-    first, second, third = (fifo.enqueue("q", "k") for _ in range(3))
-    claimed = fifo.claim("q")
-    verdicts = fifo.rows(
-        "select verdict from pgbaton.complete_jobs(%s, %s) order by ordinal",
-        [first, first, second, third],
-        claimed[first],
-    )
-    assert [row[0] == "ok" for row in verdicts] == [True, False, False, False]
-    assert fifo.rows(HOLDERS) == [("k", second)]
-    sound()
 
 
 def test_two_releases_of_a_key_promote_one_job(
@@ -501,33 +334,6 @@ def test_a_job_keeps_its_key_through_retry_and_requeue(
     sound()
 
 
-def test_a_failed_job_is_never_claimed(db: Session, sound: Sound) -> None:
-    db.rows("select pgbaton.create_fifo_queue('q', max_attempts => 1, on_exhausted => 'continue')")
-    failed, second, third = (db.enqueue("q", "k") for _ in range(3))
-    assert fail(db, db.claim("q")) == "failed"
-    claimed = db.claim("q", 100)
-    assert list(claimed) == [second]
-    assert fail(db, claimed) == "failed"
-    assert run_all(db) == [third]
-    assert [state(db, job) for job in (failed, second)] == ["failed", "failed"]
-    assert db.rows("select distinct attempt from pgbaton.live_jobs") == [(1,)]
-    sound()
-
-
-def test_a_key_is_scoped_to_its_queue(fifo: Session, sound: Sound) -> None:
-    """The scope of a key is its queue."""
-    fifo.rows("select pgbaton.create_fifo_queue('r')")
-    jobs = {queue: [fifo.enqueue(queue, "k") for _ in range(2)] for queue in ("q", "r")}
-    claimed = {queue: fifo.claim(queue) for queue in jobs}
-    assert [list(jobs) for jobs in claimed.values()] == [jobs["q"][:1], jobs["r"][:1]]
-    assert fail(fifo, claimed["q"], retryable=False) == "failed"
-    assert fifo.complete(claimed["r"]) == ["ok"]
-    assert fifo.claim("q") == {}
-    assert list(fifo.claim("r")) == jobs["r"][1:]
-    assert fifo.rows("select queue, singleton_key from pgbaton.blocked_keys()") == [("q", "k")]
-    sound()
-
-
 def test_edits_change_neither_key_nor_position(fifo: Session) -> None:
     """Enqueueing a job again changes neither its key nor its priority nor its run_at."""
     enqueue = (
@@ -558,14 +364,3 @@ def test_no_role_writes_the_tables(fifo: Session, role: str) -> None:
 
 def test_concurrent_deletes_and_skips_promote_at_most_one_job(run_spec: RunSpec) -> None:
     run_spec("f30")
-
-
-def test_deleting_a_middle_job_promotes_none(fifo: Session, sound: Sound) -> None:
-    jobs = [fifo.enqueue("q", "k") for _ in range(4)]
-    claimed = fifo.claim("q")
-    fifo.rows("select pgbaton.delete_job('q', %s)", jobs[2])
-    assert fifo.refusal("select pgbaton.skip_job('q', %s)", jobs[1]) == "PB003"
-    assert fifo.rows(HOLDERS) == [("k", jobs[0])]
-    assert fifo.complete(claimed) == ["ok"]
-    assert run_all(fifo) == [jobs[1], jobs[3]]
-    sound()

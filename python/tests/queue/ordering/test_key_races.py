@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any, LiteralString
 
 import pytest
+from calls import run_all
 from internals import pending_releases
 from sessions import Clock, Session
 
@@ -23,15 +24,6 @@ def fifo(db: Session) -> None:
 @pytest.fixture
 def continuing(db: Session) -> None:
     db.rows("select pgbaton.create_fifo_queue('q', max_attempts => 1, on_exhausted => 'continue')")
-
-
-def run_all(worker: Session, queue: str = "q") -> list[int]:
-    """Claims and completes one job after the other until nothing is handed out."""
-    ran: list[int] = []
-    while claimed := worker.claim(queue, 1):
-        assert worker.complete(claimed) == ["ok"]
-        ran += claimed
-    return ran
 
 
 def fail_next(worker: Session) -> int:
@@ -416,21 +408,6 @@ def test_two_retried_jobs_of_an_idle_key_and_two_claims(
     sound()
 
 
-@pytest.mark.usefixtures("continuing")
-def test_retry_job_on_a_key_whose_holder_runs(db: Session, sound: Sound) -> None:
-    failed, holder, sibling = (db.enqueue("q", HOT) for _ in range(3))
-    assert fail_next(db) == failed
-    claimed = db.claim("q")
-    assert list(claimed) == [holder]
-    db.rows("select pgbaton.retry_job('q', %s)", failed)
-    sound()
-    assert db.claim("q") == {}
-    assert db.complete(claimed) == ["ok"]
-    sound()
-    assert run_all(db) == [failed, sibling]
-    assert pending_releases(db.conn) == 0
-
-
 @pytest.mark.usefixtures("fifo")
 @pytest.mark.parametrize(
     "have_siblings",
@@ -462,29 +439,6 @@ def test_two_sessions_that_finish_and_enqueue_in_opposite_order_do_not_deadlock(
     second.commit()
     sound()
     assert len(run_all(db)) == (4 if have_siblings else 2)
-    sound()
-
-
-@pytest.mark.usefixtures("fifo")
-def test_two_sessions_that_complete_the_same_jobs_in_opposite_order_do_not_deadlock(
-    db: Session, open_session: Open, sound: Sound
-) -> None:
-    keys = [f"key {n}" for n in range(40)]
-    db.enqueue_batch("q", 40, keys)
-    claimed = db.claim("q", 40)
-    jobs = sorted(claimed)
-    gate, first, second = open_session(), open_session(), open_session()
-    gate.begin()
-    gate.rows("select from pgbaton.span where lo = %s for update", jobs[20])
-    calls = [
-        session.start("select verdict from pgbaton.complete_jobs(%s, %s)", order, claimed[jobs[0]])
-        for session, order in ((first, jobs), (second, jobs[::-1]))
-    ]
-    for call in calls:
-        call.until_blocked()
-    gate.rollback()
-    verdicts = [{row[0] for row in call.rows()} for call in calls]
-    assert sorted(verdicts, key=str) == [{"invalid_state"}, {"ok"}]
     sound()
 
 

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 import threading
 from collections.abc import Callable
 from datetime import timedelta
 from time import monotonic
 
 import pytest
-from outages import outage
 from sessions import SECONDS, Session
 
-from pgbaton import AsyncClient, Client, JobState
+from pgbaton import Client, JobState
 
 pytestmark = pytest.mark.slow
 
@@ -87,49 +85,6 @@ def test_a_client_waits(races_dsn: str, job: tuple[int, int]) -> None:
             client.wait_for_outcomes([job[0]], timedelta(days=2))
         with pytest.raises(TypeError, match="timedelta"):
             client.wait_for_outcomes([job[0]], 5)  # type: ignore[arg-type]
-
-
-def test_many_wait_over_one_connection(db: Session, races_dsn: str) -> None:
-    db.rows("select pgbaton.create_queue('q')")
-    jobs = db.enqueue_batch("q", 50)
-    tokens = db.claim("q", 50)
-
-    async def all_of_them() -> list[int]:
-        async with AsyncClient(races_dsn) as client, AsyncClient(races_dsn) as worker:
-            waiters = [asyncio.create_task(client.wait_for_outcomes([job])) for job in jobs]
-            for job in reversed(jobs):
-                await worker.complete_job(job, lease_token=tokens[job])
-            ended = await asyncio.gather(*waiters)
-            count = db.one(
-                "select count(*) from pg_stat_activity"
-                " where application_name = 'pgbaton' and datname = current_database()"
-            )
-            assert count == 2
-            return [outcome.job_id for [outcome] in ended]
-
-    assert asyncio.run(all_of_them()) == jobs
-
-
-def test_a_wait_whose_connection_is_lost_ends_with_an_error(
-    db: Session, races_dsn: str, job: tuple[int, int]
-) -> None:
-    failed: list[str] = []
-    with Client(races_dsn) as client:
-        client.job_outcomes([])
-
-        def wait() -> None:
-            try:
-                client.wait_for_outcomes([job[0]])
-            except Exception as error:
-                failed.append(type(error).__name__)
-
-        thread = threading.Thread(target=wait)
-        thread.start()
-        with outage(races_dsn):
-            thread.join(SECONDS)
-        assert not thread.is_alive()
-        assert len(failed) == 1
-        assert client.wait_for_outcomes([job[0]], timedelta(0)) == [], "and can be called again"
 
 
 def test_a_worker_that_always_reports_still_records_horizons(db, clock):

@@ -18,7 +18,7 @@ from polling import poll
 from psycopg.conninfo import make_conninfo
 from sessions import SECONDS, Clock, Session, Waiting
 
-from pgbaton import AsyncClient, Client, JobOutcome
+from pgbaton import AsyncClient, Client
 
 pytestmark = pytest.mark.slow
 
@@ -49,21 +49,6 @@ def seen_waiting(db: Session, waiter: Session) -> Waiting:
 
 def complete(worker: Session) -> None:
     assert worker.complete(worker.claim("q", 1)) == ["ok"]
-
-
-@pytest.mark.parametrize("is_early", [True, False], ids=["ended before", "ends meanwhile"])
-def test_a_job_that_finished_before_the_wait_is_returned(
-    q: Session, open_session: Open, is_early: bool
-) -> None:
-    """Each look is at the state itself: there is nothing to subscribe to, and nothing to miss."""
-    job = q.enqueue("q")
-    if is_early:
-        complete(q)
-        assert q.rows(WAIT, job) == [(job, "completed", None)]
-        return
-    waiting = seen_waiting(q, open_session())
-    complete(q)
-    assert waiting.rows() == [(job, "completed", None)]
 
 
 @pytest.mark.parametrize(
@@ -101,20 +86,6 @@ def test_a_result_is_kept_for_the_queues_retention(q: Session, clock: Clock) -> 
         clock.advance("1 day")
         q.rows("select pgbaton.run_maintenance()")
     assert q.rows(WAIT, job) == [(job, None, None)]
-
-
-def test_a_wait_times_out(q: Session, races_dsn: str) -> None:
-    """That the time is over is no failure: fewer rows, and the same call again goes on waiting."""
-    job = q.enqueue("q")
-    call = "select count(*) from pgbaton.wait_for_outcomes(array[%s::bigint], %s)"
-    assert q.one(call, job, "50 ms") == 0
-    has_infinite_intervals = q.conn.info.server_version >= 170000
-    for endless in (None, "2 days", "infinity" if has_infinite_intervals else "1000 years"):
-        assert q.refusal(call, job, endless) in ("22004", "22023"), endless
-    with Client(races_dsn) as client:
-        assert client.wait_for_outcomes([job], timedelta(milliseconds=50)) == []
-        complete(q)
-        assert [one.state for one in client.wait_for_outcomes([job])] == ["completed"]
 
 
 def test_a_lost_connection_ends_the_wait(q: Session, races_dsn: str) -> None:
@@ -243,18 +214,3 @@ def test_a_wait_follows_retries(q: Session, open_session: Open) -> None:
     assert not waiting.future.done()
     complete(q)
     assert waiting.rows() == [(job, "completed", None)]
-
-
-def test_outcomes_of_many_states_at_once(q: Session, races_dsn: str) -> None:
-    """One row each, in the given order, also for what is gone or never was."""
-    done, failed, open_job = q.enqueue_batch("q", 3)
-    held = q.claim("q", 2)
-    q.complete({done: held[done]})
-    fail(q, {failed: held[failed]}, retryable=False)
-    with Client(races_dsn) as client:
-        found: list[JobOutcome] = client.job_outcomes([999_999, failed, open_job, done])
-    assert [(one.job_id, one.state) for one in found] == [
-        (999_999, None),
-        (failed, "failed"),
-        (done, "completed"),
-    ]

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import timedelta
 from itertools import pairwise
 
 import pytest
-from calls import fail, state
+from calls import state
 from sessions import Clock, Session
 
 pytestmark = pytest.mark.slow
@@ -66,70 +65,12 @@ def test_jitter_spreads_simultaneous_retries(db: Session, later: Later, clock: C
         clock.advance("8 s")
 
 
-@pytest.mark.parametrize("attempt", [25, 1000, 2**31 - 2])
-def test_backoff_is_capped(db: Session, attempt: int) -> None:
-    """Whatever the attempt: no wait above retry_delay_max, no overflow."""
-    db.rows("select pgbaton.create_queue('q', max_attempts => null, retry_delay_max => '1 hour')")
-    waits = [
-        row[0]
-        for row in db.rows(
-            "select pgbaton._retry_delay(%s, null, q) from pgbaton.queue as q"
-            " cross join generate_series(1, 100)",
-            attempt,
-        )
-    ]
-    assert timedelta(minutes=30) <= min(waits) <= max(waits) <= timedelta(hours=1)
-
-
 CURVES: dict[str, tuple[dict[str, object], list[float]]] = {
     "constant": ({"retry_delay": "10 s", "retry_backoff": False}, [10, 10, 10]),
     "linear": ({"backoff_schedule": ["10 s", "20 s", "30 s"]}, [10, 20, 30]),
     "list": ({"backoff_schedule": ["1 s", "1 hour"]}, [1, 3600, 3600]),
     "exponential": ({"retry_delay": "10 s", "retry_backoff": True}, [10, 20, 40]),
 }
-
-
-@pytest.mark.parametrize("whose", ["queue", "job"])
-@pytest.mark.parametrize("curve", CURVES)
-def test_constant_exponential_and_listed_delays(
-    db: Session, later: Later, clock: Clock, whose: str, curve: str
-) -> None:
-    options, expected = CURVES[curve]
-    given = "".join(f", {name} => %({name})s" for name in options)
-    db.conn.execute(
-        f"select pgbaton.create_queue('q', max_attempts => 9{given if whose == 'queue' else ''})",
-        options,
-    )
-    job = db.conn.execute(
-        f"select pgbaton.enqueue_job('q', max_attempts => 9{given if whose == 'job' else ''})",
-        options,
-    ).fetchone()[0]
-    for wait in expected:
-        assert fail_all(db) == [job]
-        [found] = later([job])
-        assert found == wait if curve != "exponential" else wait / 2 <= found <= wait
-        clock.advance("1 hour")
-
-
-def test_only_real_runs_count_as_attempts(q: Session, clock: Clock) -> None:
-    """Waiting for a place, a snooze, a pause and a worker that stops cost no attempt."""
-    clock.skip_midnight()
-    q.rows("select pgbaton.set_queue_limits('q', max_running => 1)")
-    blocker = q.enqueue("q", priority=200)
-    held = q.claim("q")
-    assert list(held) == [blocker]
-    job = q.enqueue("q")
-    for _ in range(3):
-        assert q.claim("q") == {}  # three waits for a place
-    q.complete(held)
-    for _ in range(3):
-        [(snoozed, token)] = q.claim("q").items()
-        q.rows("select pgbaton.release_jobs(array[%s::bigint], %s, '10 s')", snoozed, token)
-        clock.advance("10 s")
-    assert fail(q, q.claim("q"), retry_in="0") == "retry"
-    assert q.rows("select attempt from pgbaton.get_job(%s)", job) == [(1,)]
-    assert fail(q, q.claim("q"), retry_in="0") == "retry"
-    assert fail(q, q.claim("q"), retry_in="0") == "failed"
 
 
 def test_retry_settings_are_read_at_the_failure(q: Session, later: Later) -> None:

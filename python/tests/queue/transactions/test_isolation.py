@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 import psycopg
 import pytest
+from calls import run_all
 from invariants import empty
 from sessions import Session
 
@@ -57,7 +58,7 @@ CHANGES: dict[str, Callable[[Scene], object]] = {
         s.db.complete({s.mine: s.token}),
         s.db.claim("q"),
     ),
-    "complete it and all that follow": lambda s: (s.db.complete({s.mine: s.token}), drain(s.db)),
+    "complete it and all that follow": lambda s: (s.db.complete({s.mine: s.token}), run_all(s.db)),
     "fail it": lambda s: s.fail({s.mine: s.token}),
     "fail it, then retry": lambda s: (
         s.fail({s.mine: s.token}),
@@ -95,14 +96,6 @@ CALLS: dict[str, Callable[[Scene, Session], object]] = {
     ),
     "maintenance": lambda s, caller: caller.rows("select pgbaton.run_maintenance()"),
 }
-
-
-def drain(worker: Session) -> list[int]:
-    ran: list[int] = []
-    while claimed := worker.claim("q", 1):
-        assert worker.complete(claimed) == ["ok"]
-        ran += claimed
-    return ran
 
 
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
@@ -150,7 +143,7 @@ def finish(scene: Scene) -> None:
             " order by s.key_position + (g.id - s.lo)"
         )
     )
-    ran = drain(db)
+    ran = run_all(db)
     assert db.rows("select id, state from pgbaton.live_jobs") == []
     if scene.policy == "block":
         for key in set(keys.values()):
@@ -193,7 +186,7 @@ def test_keys_run_where_every_transaction_is_repeatable_read(
     session = open_session()
     session.rows("set default_transaction_isolation = 'repeatable read'")
     jobs = [session.enqueue("q", "k") for _ in range(3)]
-    assert drain(session) == jobs
+    assert run_all(session) == jobs
     sound()
 
 

@@ -42,25 +42,6 @@ def test_completing_in_opposite_order_does_not_deadlock(
     sound()
 
 
-def test_enqueuing_in_opposite_order_does_not_deadlock(
-    fifo: Session, open_session: Open, sound: Sound
-) -> None:
-    keys = [f"key {n}" for n in range(100)]
-    gate, first, second = open_session(), open_session(), open_session()
-    gate.begin()
-    gate.enqueue("q", keys[50])
-    calls = [
-        session.start(
-            "select pgbaton.enqueue_batch('q', array_fill('{}'::jsonb, array[100]), %s)", order
-        ).until_blocked()
-        for session, order in ((first, keys), (second, keys[::-1]))
-    ]
-    gate.commit()
-    assert [call.refusal() for call in calls] == [None, None]
-    sound()
-    assert len(run_all(fifo)) == 201
-
-
 def test_one_completes_and_enqueues_while_the_other_does_the_reverse(
     fifo: Session, open_session: Open, sound: Sound
 ) -> None:

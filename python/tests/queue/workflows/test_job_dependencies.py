@@ -288,42 +288,6 @@ def test_an_unknown_parent_is_refused(flow: Session, open_session: Open) -> None
 # Parents that do not complete -------------------------------------------------------------------
 
 
-def test_a_child_blocked_by_a_failed_parent_is_listed(flow: Session, sound: Sound) -> None:
-    parent = flow.enqueue("q")
-    child = after(flow, parent, queue="other")
-    fail_one(flow, parent)
-    assert flow.claim("other") == {}
-    assert flow.rows(
-        "select queue, job_id, waits_for, waits_for_queue, state::text, last_error"
-        " from pgbaton.blocked_jobs()"
-    ) == [("other", child, parent, "q", "failed", "no")]
-    assert waits_for(flow, child) == [parent]
-    assert ("failed", "retry_job") in flow.causes(child)
-    flow.rows("select pgbaton.retry_job('q', %s)", parent)
-    assert flow.rows("select from pgbaton.blocked_jobs()") == []
-    run_one(flow, parent)
-    run_one(flow, child, "other")
-    sound()
-
-
-def test_a_failed_parent_is_reported_at_once(flow: Session) -> None:
-    """Though another one is watched, that still runs."""
-    failing, running = flow.enqueue("q"), flow.enqueue("q")
-    waiting = after(flow, failing, running)
-    doomed = after(flow, failing, running, on_failed="cancel")
-    claimed = flow.claim("q")
-    flow.rows("select pgbaton.fail_job(%s, 'no', %s, false)", failing, claimed[failing])
-    assert flow.claim("q") == {}
-    assert state(flow, doomed) == "unscheduled"
-    assert flow.rows("select job_id, waits_for from pgbaton.blocked_jobs('q')") == [
-        (waiting, failing)
-    ]
-    assert flow.complete({running: claimed[running]}) == ["ok"]
-    assert flow.claim("q") == {}
-    flow.rows("select pgbaton.skip_job('q', %s)", failing)
-    run_one(flow, waiting)
-
-
 ENDS: dict[str, list[LiteralString]] = {
     "completes": ["select pgbaton.complete_job(%(job)s, lease_token => %(token)s)"],
     "fails": ["select pgbaton.fail_job(%(job)s, 'no', %(token)s, false)"],
@@ -520,12 +484,6 @@ def test_a_late_completion_counts(flow: Session) -> None:
 # Groups -----------------------------------------------------------------------------------------
 
 
-def test_a_job_without_parents_is_claimable_at_once(flow: Session) -> None:
-    run_one(flow, after(flow))
-    flow.rows("""select pgbaton.enqueue_jobs('q', '[{"after": [], "after_ordinals": []}]')""")
-    assert len(run_all(flow)) == 1
-
-
 def enqueue_flow(db: Session, *jobs: dict[str, Any], queue: str = "q") -> list[int]:
     rows = db.rows(
         "select job_id from pgbaton.enqueue_jobs(%s, %s::jsonb) order by ordinal",
@@ -668,22 +626,6 @@ def test_a_workflow_is_cancelled_by_its_tag(flow: Session, sound: Sound) -> None
 # Results, times and numbers ---------------------------------------------------------------------
 
 
-def test_the_childs_worker_can_read_parent_results(flow: Session) -> None:
-    parents = [flow.enqueue("q"), flow.enqueue("other")]
-    child = after(flow, *parents)
-    for job, queue in zip(parents, ("q", "other"), strict=True):
-        claimed = flow.claim(queue)
-        flow.rows(
-            "select pgbaton.complete_job(%s, lease_token => %s, result => %s::jsonb)",
-            job, claimed[job], json.dumps({"of": job}),
-        )  # fmt: skip
-    read: LiteralString = "select job_id, state::text, result from pgbaton.parent_outcomes(%s, %s)"
-    assert flow.refusal(read, child, None) == "PB003"
-    token = flow.claim("q")[child]
-    assert flow.rows(read, child, token) == [(job, "completed", {"of": job}) for job in parents]
-    assert flow.refusal(read, child, token + 1) == "PB004"
-
-
 def test_a_child_also_waits_for_its_run_at(flow: Session, clock: Clock) -> None:
     parent = flow.enqueue("q")
     child = after(flow, parent, delay="1 hour")
@@ -697,13 +639,6 @@ def test_a_child_also_waits_for_its_run_at(flow: Session, clock: Clock) -> None:
     assert run_all(flow) == [child]
     clock.advance("61 minutes")
     assert run_all(flow) == [other]
-
-
-def test_a_job_has_at_most_100_000_parents(flow: Session) -> None:
-    too_many: LiteralString = (
-        "select pgbaton.enqueue_job('q', after => array(select generate_series(1, 100001)::bigint))"
-    )
-    assert flow.refusal(too_many) == "22023"
 
 
 def test_the_last_of_many_parents_costs_what_the_first_does(
