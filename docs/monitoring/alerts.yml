@@ -99,12 +99,11 @@ groups:
         annotations:
           summary: "The jobs of a schedule of queue {{ $labels.queue }} are not being enqueued: pgbaton doctor."
       - alert: PgbatonUnhealthy
-        # A bad check is no alarm if it is expected, as on a logical subscriber.
-        expr: pgbaton_health_status{check!="failed jobs"} == 2 unless on (job, instance) pgbaton_alarms == 0
+        expr: max without (queue, harm) (pgbaton_alarm{harm="database", kind!="read-only"})
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: critical, check: '{{ $labels.kind }}'}
         annotations:
-          summary: "pgbaton.health() says that {{ $labels.check }} is bad: pgbaton doctor."
+          summary: "pgbaton.health() says that {{ $labels.kind }} is bad: pgbaton doctor."
       - alert: PgbatonCountersStandStill
         expr: time() - pgbaton_counted_timestamp_seconds > 3600
         for: 5m

@@ -21,7 +21,7 @@ tests:
       - {series: 'pgbaton_alarm{instance="db",queue="paused_queue",harm="waiting",kind="paused queue"}', values: '1x10 stale'}
       - {series: 'pgbaton_alarm{instance="db",queue="snoozes",harm="blocking",kind="snoozes"}', values: '1x10 stale'}
       - {series: 'pgbaton_alarm{instance="db",queue="schedule",harm="undone",kind="schedule"}', values: '1x10 stale'}
-      - {series: 'pgbaton_health_status{instance="db",check="notify queue"}', values: '2x10 stale'}
+      - {series: 'pgbaton_alarm{instance="db",queue="",harm="database",kind="notify queue"}', values: '1x10 stale'}
       - {series: 'pgbaton_alarms{instance="db"}', values: '12x10 0x10'}
     alert_rule_test:
       - eval_time: 8m
@@ -80,7 +80,7 @@ tests:
         exp_alerts: [{exp_labels: {severity: warning, instance: db, queue: schedule, check: overdue schedules}, exp_annotations: {summary: "The jobs of a schedule of queue schedule are not being enqueued: pgbaton doctor."}}]
       - eval_time: 8m
         alertname: PgbatonUnhealthy
-        exp_alerts: [{exp_labels: {severity: critical, instance: db, check: notify queue}, exp_annotations: {summary: "pgbaton.health() says that notify queue is bad: pgbaton doctor."}}]
+        exp_alerts: [{exp_labels: {severity: critical, instance: db, kind: notify queue, check: notify queue}, exp_annotations: {summary: "pgbaton.health() says that notify queue is bad: pgbaton doctor."}}]
     promql_expr_test:
       - expr: ALERTS{alertstate="firing", alertname!~"PgbatonMetricsMissing"}
         eval_time: 20m

@@ -26,7 +26,7 @@ begin
     from pgbaton._measure_harm(v_now, v_allowed, pgbaton._recent_attempts(
         coalesce(v_allowed, array(select q.id from pgbaton.queue as q)), v_now
     )) as f
-    left join pgbaton._health_finding_kinds() as k on k.kind = f.kind
+    left join pgbaton._finding_kinds() as k on k.kind = f.kind
     where f.is_alert
     group by f.queue, k.harm, f.kind, k.rank
     order by k.rank, f.queue;

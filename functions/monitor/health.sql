@@ -1,5 +1,6 @@
--- Health checks of the server and the queues. Each has a status (ok, warn or bad) and a detail that gives the finding
--- and, if there is a problem, what to do. A queue-restricted role gets the checks of its queues. Raises PB009.
+-- Sums up the findings as checks of the server and the queues. A check is bad while one of its findings is an alert, so
+-- there is a bad check exactly while there is an alarm. It reads what alarms reads.
+-- A queue-restricted role gets the checks of its queues. Raises PB009.
 create or replace function pgbaton.health()
 returns setof pgbaton.health_check
 language plpgsql stable security definer
@@ -9,9 +10,15 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+    v_now constant timestamptz := pgbaton._now();
+    v_allowed constant integer[] := pgbaton._monitored_queues(null);
 begin
     return query
-    select c.check_name, c.status, c.detail
-    from pgbaton._health_checks(pgbaton._now(), pgbaton._monitored_queues(null)) as c;
+    select c.* from pgbaton._checks_of(array(
+        select f from pgbaton._measure_harm(v_now, v_allowed, pgbaton._recent_attempts(
+            coalesce(v_allowed, array(select q.id from pgbaton.queue as q)), v_now
+        )) as f
+    )) as c;
 end;
 $$;

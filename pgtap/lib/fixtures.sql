@@ -43,3 +43,33 @@ $$;
 create or replace function tap.cause(job_id bigint) returns pgbaton.wait_cause language sql as $$
     select c from pgbaton.wait_causes(job_id) as c limit 1
 $$;
+
+-- The findings on waits, such as "backlog! (busy workers)". The mark stands for an alert.
+create function tap.waits() returns text language plpgsql as $$
+begin
+    return (
+        select coalesce(string_agg(
+            format('%s%s (%s)', f.kind, case when f.is_alert then '!' end, f.subject ->> 'hold'), ', '
+            order by f.kind, f.subject ->> 'hold'
+        ), '')
+        from pgbaton.findings() as f
+        where f.subject ? 'hold'
+    );
+end;
+$$;
+
+create function tap.wait_under(hold text, queue text default null) returns pgbaton.finding language plpgsql as $$
+begin
+    return (select f from pgbaton.findings(queue) as f where f.subject ->> 'hold' = hold limit 1);
+end;
+$$;
+
+-- The checks of jobs and workers that do not pass, such as "failed jobs: bad".
+create function tap.failed_checks() returns text language plpgsql as $$
+begin
+    return (
+        select coalesce(string_agg(h.check_name || ': ' || h.status, ', '), '') from pgbaton.health() as h
+        where h.status <> 'ok' and h.check_name ~ 'jobs|workers|schedules'
+    );
+end;
+$$;

@@ -388,15 +388,6 @@ begin
 end;
 $$;
 
--- The findings on long waits that fail no check, with all of their words.
-create or replace function tap.notes()
-returns table (queue text, kind text, detail text)
-language sql volatile
-as $$
-    select n.queue, n.kind, concat_ws(' ', n.headline || '.', n.cause, n.error, n.detail, n.advice, n.action)
-    from pgbaton._find_long_waits(pgbaton._now(), null) as n
-$$;
-
 -- Gives a schedule an expression without the checks for a new one, as an earlier version may have stored it.
 create or replace function tap.set_cron(name text, cron text)
 returns void

@@ -1,6 +1,6 @@
 """Writes the table of the kinds of findings in docs/monitoring.md; --check only compares.
 
-Its source is the function `_health_finding_kinds`.
+Its source is the function `_finding_kinds`.
 """
 
 from __future__ import annotations
@@ -11,18 +11,17 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-SOURCE = ROOT / "functions/internal/observe/diagnosis/_health_finding_kinds.sql"
+SOURCE = ROOT / "functions/internal/observe/diagnosis/_finding_kinds.sql"
 PAGE = ROOT / "docs/monitoring.md"
 HEAD = "| Kind | Alarm | Meaning |\n|---|---|---|\n"
 TEXT = r"'(?:[^']|'')*'"
-VALUE = rf"({TEXT}|null|true|false)"
-ROW = re.compile(r"\(" + rf"{VALUE},\s+" * 6 + rf"((?:{TEXT}\s*)+)\)")
+VALUE = rf"({TEXT}|null)"
+ROW = re.compile(r"\(" + rf"{VALUE},\s+" * 4 + rf"((?:{TEXT}\s*)+)\)")
 
 
 class Kind(NamedTuple):
     name: str
     harm: str | None
-    is_check: bool
     meaning: str
 
 
@@ -33,14 +32,13 @@ def unquoted(literals: str) -> str:
 def kinds() -> list[Kind]:
     """In the order of their rank."""
     return [
-        Kind(unquoted(name), unquoted(harm) or None, severity == "null", unquoted(meaning))
-        for name, severity, _, harm, _, _, meaning in ROW.findall(SOURCE.read_text("utf-8"))
+        Kind(unquoted(name), unquoted(harm) or None, unquoted(meaning))
+        for name, _, harm, _, meaning in ROW.findall(SOURCE.read_text("utf-8"))
     ]
 
 
 def row(kind: Kind) -> str:
-    meaning = f"{kind.meaning} (a [check](#health-checks))." if kind.is_check else kind.meaning
-    return f"| `{kind.name}` | {kind.harm or ''} | {meaning} |\n"
+    return f"| `{kind.name}` | {kind.harm or ''} | {kind.meaning} |\n"
 
 
 def page() -> str:

@@ -136,24 +136,28 @@ class JobTypeSeries:
 
 
 class _AlarmCache:
-    """One role's alarms. They cost more than the other metrics, and change more slowly."""
+    """One role's checks and alarms. They cost more than the other metrics, and change slowly."""
 
     def __init__(self, max_age: float = 60) -> None:
         self._max_age = max_age
         self._lock = Lock()
+        self._checks: list[HealthCheck] = []
         self._alarms: list[Alarm] | None = None
         self._queues: set[str] = set()
         self._read_at = float("-inf")
 
-    def read(self, client: Client, queues: set[str]) -> list[Alarm] | None:
+    def read(
+        self, client: Client, queues: set[str]
+    ) -> tuple[list[HealthCheck], list[Alarm] | None]:
         """`queues` are those that the role may monitor now."""
         with self._lock:
             if queues != self._queues or monotonic() >= self._read_at + self._max_age:
-                self._alarms = None
+                self._checks, self._alarms = [], None
                 with _unless_timed_out(client):
+                    self._checks = client.health()
                     self._alarms = client.alarms()
                 self._queues, self._read_at = queues, monotonic()
-            return self._alarms
+            return self._checks, self._alarms
 
 
 class Collector(BaseCollector):
@@ -166,8 +170,8 @@ class Collector(BaseCollector):
         client (Client): of a role that is a member of pgbaton_monitor.
         keys (int): also export this many FIFO keys with the largest backlogs, by name; default 0.
             Reading them costs one row for each key with jobs.
-        max_age (float): seconds for which the counts of finished jobs, the alarms and the figures
-            by job type are cached; default 60.
+        max_age (float): seconds for which the counts of finished jobs, the checks, the alarms and
+            the figures by job type are cached; default 60.
         job_types (int): export this many job types by name, over all queues, and sum the rest;
             default 100. With 0, no figures by job type are read.
     """
@@ -211,18 +215,19 @@ class Collector(BaseCollector):
         live = client.live_stats()
         queues = {row.queue for row in live}
         job_types = self._job_types.read(client, queues)
+        checks, alarms = self._alarms.read(client, queues)
         return Reading(
             client.version(),
             live,
             client.job_totals(max_age=self._max_age),
             client.wake_ups(),
             client.list_workers(),
-            client.health(),
+            checks,
             keys,
             client._leave_if_read_only(),
             runnable,
             job_types,
-            self._alarms.read(client, queues),
+            alarms,
         )
 
 

@@ -52,7 +52,7 @@ begin
         held_since := v_job.since;
         v_until := v_job.until;
         select l.job_type, l.tags into job_type, job_tags from pgbaton.lane as l where l.id = v_span.lane_id;
-        select coalesce(min(k.status), 'ready') into status from pgbaton._hold_kinds() as k
+        select coalesce(min(k.status), 'ready') into status from pgbaton._hold_statuses() as k
         where k.hold = holds[1];
         if status like '% limit' and 'tenant pause' = any (holds) then
             status := 'delayed';

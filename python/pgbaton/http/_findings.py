@@ -11,7 +11,7 @@ from typing import Any
 from pgbaton._client.aio.client import AsyncClient
 from pgbaton.models import Finding
 
-USUAL_GAP = 30
+USUAL_GAP = 15
 """Refresh intervals between two reads."""
 LEAST_GAP = 5
 """The same, once the live data shows a change."""
@@ -39,7 +39,7 @@ class Findings:
         self._is_outdated = True
 
     async def of(self, snapshot: dict[str, Any]) -> dict[str, Any]:
-        """The findings to send with this snapshot: `rows`, and `error` if they are incomplete."""
+        """The findings to send with this snapshot: `rows`, which are empty beside an `error`."""
         signs = signs_of(snapshot)
         if self._latest is not None and not self._is_outdated:
             is_changed = signs != self._signs or "error" in self._latest
@@ -47,30 +47,20 @@ class Findings:
             if time.monotonic() < self._read_at + gap:
                 return self._latest
         self._is_outdated = False  # first, since an action may end during the read
-        self._latest = await self._find(snapshot["health"])
+        found = await self._read(self._client.findings())
+        self._latest = found | {"rows": [parsed(row) for row in found.get("rows", ())]}
         self._read_at, self._signs = time.monotonic(), signs
         return self._latest
-
-    async def _find(self, health: dict[str, Any]) -> dict[str, Any]:
-        found = await self._read(self._client.findings())
-        if "rows" in found:
-            return {"rows": [parsed(row) for row in found["rows"]]}
-        checks = [
-            as_finding(c.check_name, c.detail, "critical" if c.status == "bad" else "warning")
-            for c in health.get("rows", ())
-            if c.status != "ok"
-        ]
-        return {"rows": checks, "error": found["error"]}
 
 
 def signs_of(snapshot: dict[str, Any]) -> object:
     """The parts of a snapshot whose change is likely to change the findings."""
-    checks, queues, limits = (
-        snapshot[part].get("rows", ()) for part in ("health", "queues", "limits")
+    workers, queues, limits = (
+        snapshot[part].get("rows", ()) for part in ("workers", "queues", "limits")
     )
     return (
-        {(check.check_name, check.status) for check in checks},
-        {(queue.queue, queue.is_paused, queue.dlq > 0) for queue in queues},
+        {worker.worker_id for worker in workers},
+        {(queue.queue, queue.is_paused, queue.dlq > 0, queue.blocked_keys > 0) for queue in queues},
         {(one.queue, one.max_running, one.rate_count, one.rate_interval) for one in limits},
         any(usage.is_stalled for usage in snapshot.get("slots", ())),
     )
@@ -82,22 +72,4 @@ def parsed(row: Finding) -> Finding:
         row,
         subject=json.loads(str(row.subject or "{}")),
         arguments=json.loads(str(row.arguments or "{}")),
-    )
-
-
-def as_finding(kind: str, text: str, severity: str) -> Finding:
-    return Finding(
-        kind=kind,
-        severity=severity,
-        is_alert=False,
-        queue=None,
-        subject={},
-        since=None,
-        headline=text,
-        cause=None,
-        error=None,
-        detail=None,
-        advice=None,
-        action=None,
-        arguments={},
     )

@@ -132,11 +132,10 @@ class Watch:
 
     async def _poll(self) -> None:
         sees_limits = True
-        health = Paced(self._client.health, self._every, rows_or_error)
         slots = Paced(self._client.slot_usage, self._every, rows_or_error)
         self.findings.outdate()
         while self._pages and not self._has_ended:
-            current = await snapshot(self._client, self._every, sees_limits, self._clock, health)
+            current = await snapshot(self._client, self._every, sees_limits, self._clock)
             # A monitor-only role may not read limits; do not ask again.
             sees_limits = sees_limits and current["limits"].get("code") != "42501"
             self._history.note(current)
@@ -186,21 +185,13 @@ async def time_or_none(clock: Clock) -> datetime | None:
 
 
 async def snapshot(
-    client: AsyncClient,
-    every: float,
-    with_limits: bool,
-    clock: Clock,
-    health: Paced | None = None,
+    client: AsyncClient, every: float, with_limits: bool, clock: Clock
 ) -> dict[str, Any]:
-    """One snapshot of the live data. A part that the caller may not read holds the error.
-
-    `health` may give the checks of an earlier snapshot; without it they are read now.
-    """
+    """One snapshot of the live data. A part that the caller may not read holds the error."""
     data = await chart_data(client, timedelta(seconds=2 * every), clock)
     return data | {
         "limits": await rows_or_error(client.list_queues(only_limited=True)) if with_limits else {},
         "workers": await rows_or_error(client.list_workers()),
-        "health": await (health.latest() if health else rows_or_error(client.health())),
     }
 
 

@@ -404,7 +404,8 @@ def test_schedule_commands(run: Command, client: Client) -> None:
 def test_doctor_says_by_its_exit_code_whether_all_is_well(run: Command, client: Client) -> None:
     client.run_maintenance()
     assert run("doctor").exit_code == 0
-    fail_one(client, "mail", None)
+    client.enqueue_job("mail")
+    client.pause_queue("mail")
     assert run("doctor").exit_code == 0
     assert run("doctor", "--strict").exit_code == 3
     fail_one(client)

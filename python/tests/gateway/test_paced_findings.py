@@ -22,19 +22,19 @@ class Database:
         return []
 
 
-def look(findings, status="ok"):
-    health = {"rows": [Row(check_name="backlog", status=status, detail="Jobs wait.")]}
-    return asyncio.run(findings.of({"health": health, "queues": {}, "limits": {}}))
+def look(findings, worker="w"):
+    workers = {"rows": [Row(worker_id=worker)]}
+    return asyncio.run(findings.of({"workers": workers, "queues": {}, "limits": {}}))
 
 
-@pytest.mark.parametrize(("statuses", "reads"), [(["warn"], 2), (["ok", "warn"], 12)])
-def test_findings_are_paced_even_if_a_check_flaps(monkeypatch, statuses, reads):
+@pytest.mark.parametrize(("workers", "reads"), [("a", 4), ("ab", 12)])
+def test_findings_are_paced_even_if_workers_come_and_go(monkeypatch, workers, reads):
     database, clock = Database(), Row(now=0)
     monkeypatch.setattr(_findings, "time", Row(monotonic=lambda: clock.now))
     findings = _findings.Findings(database, 2, rows_or_error)
     for n in range(60):  # two minutes
         clock.now = 2 * n
-        look(findings, statuses[n % len(statuses)])
+        look(findings, workers[n % len(workers)])
     assert database.reads == reads
 
 
@@ -70,8 +70,8 @@ def test_an_action_has_the_next_snapshot_read_them(gateway, client, queue):
     assert ("paused queue", queue) in [(row["kind"], row["queue"]) for row in found]
 
 
-def test_a_failed_read_is_reported_with_the_checks():
+def test_a_failed_read_is_reported():
     database = Database(psycopg.errors.QueryCanceled("timeout"))
-    found = look(_findings.Findings(database, 2, rows_or_error), "warn")
+    found = look(_findings.Findings(database, 2, rows_or_error))
     assert "timeout" in found["error"]
-    assert [row.headline for row in found["rows"]] == ["Jobs wait."]
+    assert found["rows"] == []

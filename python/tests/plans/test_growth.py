@@ -186,11 +186,9 @@ def test_monitoring_grows_in_proportion_during_an_incident(grown: Grown) -> None
             conn.execute("set local enable_seqscan = off")
             for name, call in growth.start_incident(conn, size).items():
                 rows[name, database] = rows_by_table(conn, call)
-            [(advice,)] = conn.execute(
-                "select detail from pgbaton.health() where check_name = 'waiting jobs'"
-            )
-            for cause in ("are busy", "no live worker", "silent worker", "at max_running"):
-                assert cause in advice
+            holds = conn.execute("select subject ->> 'hold' from pgbaton.findings()").fetchall()
+            for hold in ("busy workers", "other jobs", "lost slot", "tenant concurrency"):
+                assert (hold,) in holds
     faults = [
         f"{name}: {rows[name, 'small'][table]} and {many} rows of {table}"
         for name in growth.MONITORING

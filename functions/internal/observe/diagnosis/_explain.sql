@@ -7,23 +7,43 @@ create or replace function pgbaton._explain(
 returns setof pgbaton.finding
 language plpgsql volatile
 as $$
+declare
+    v_number integer;
 begin
+    -- Advice costs a look at all workers, so ten waits get it: the first ones of each kind. Backlogs cost most and
+    -- seldom differ, so only two of those do.
+    for v_number in
+        select w.number
+        from (
+            select
+                f.ordinality as number, f.kind, k.rank,
+                row_number() over (partition by f.kind order by not f.is_alert, f.since desc, f.queue) as place
+            from unnest(findings) with ordinality as f
+            inner join pgbaton._finding_kinds() as k on k.kind = f.kind
+            where f.subject ?& '{hold,job_id}'
+        ) as w
+        where w.kind <> 'backlog' or w.place <= 2
+        order by w.place, w.rank
+        limit 10
+    loop
+        findings[v_number] := pgbaton._advise_on_wait(findings[v_number], at);
+    end loop;
     return query
     with explanations as materialized (
         select e.* from pgbaton._explain_waits(findings, queue_ids, attempts, at) as e
-        where exists (select from unnest(findings) as f where f.subject ?| '{hold,slots}')
+        where exists (select from unnest(findings) as f where f.kind in ('no worker', 'backlog', 'limit', 'long job'))
         union all
         select e.* from pgbaton._explain_failures(findings, attempts, at) as e
     )
     select
-        f.kind, r.severity, f.is_alert is true, f.queue,
+        f.kind, r.severity, f.is_alert, f.queue,
         f.subject || jsonb_strip_nulls(jsonb_build_object('incident', e.incident)), coalesce(f.since, s.changed_at),
         f.headline, nullif(concat_ws(' ', s.change, coalesce(e.cause, f.cause), s.value), ''),
         coalesce(e.error, f.error),
         nullif(concat_ws(' ', case when e.cause is not null then f.cause end, f.detail), ''),
         coalesce(e.advice, f.advice), coalesce(e.action, f.action), r.arguments
     from unnest(findings) with ordinality as f
-    left join pgbaton._health_finding_kinds() as k on k.kind = f.kind
+    left join pgbaton._finding_kinds() as k on k.kind = f.kind
     left join explanations as e on e.number = f.ordinality
     cross join lateral pgbaton._setting_behind(findings[f.ordinality], at) as s
     cross join lateral (
@@ -39,7 +59,7 @@ begin
         )
     )
     order by
-        array_position('{critical,warning,info}', r.severity), k.rank, f.is_alert is not true,
+        array_position('{critical,warning,info}', r.severity), k.rank, not f.is_alert,
         coalesce(e.cause, f.cause, s.change, s.value) is null, coalesce(f.since, s.changed_at) desc, f.queue;
 end;
 $$;

@@ -51,7 +51,7 @@ begin
             select v_finding.number, null, null, null, null, null::jsonb, null, false
             into number, incident, cause, advice, action, arguments, error, is_urgent;
             if v_finding.kind = 'no worker' then
-                incident := case when v_finding.subject ->> 'hold' = 'no worker' then 'absence ' || v_group.ids[1] end;
+                incident := 'absence ' || v_group.ids[1];
                 v_absences := v_absences + 1;
                 if v_finding.cause is null and v_absences <= 10 then
                     select e.cause, e.advice into cause, advice

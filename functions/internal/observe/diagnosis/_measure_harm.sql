@@ -1,41 +1,44 @@
--- The findings of the rules that measure harm, and so the only ones that can be an alert; each has its severity and
--- is_alert. It ends with the rows of health(), as the kind "check". queue_ids: null for all queues. attempts: their
--- _recent_attempts.
+-- The findings of the rules that measure harm, and so the only ones that can be an alert or fail a check. In every
+-- rule, null queue_ids stand for all queues. attempts: their _recent_attempts.
 create or replace function pgbaton._measure_harm(at timestamptz, queue_ids integer[], attempts pgbaton.attempt_sample[])
 returns setof pgbaton.finding
 language plpgsql volatile
 as $$
 begin
     return query
-    with checks as materialized (select c.* from pgbaton._health_checks(at, queue_ids) as c),
-    kinds as materialized (select k.* from pgbaton._health_finding_kinds() as k)
-    select
-        f.kind, coalesce(f.severity, (select k.severity from kinds as k where k.kind = f.kind)),
-        coalesce(f.is_alert, (select k.is_alert from kinds as k where k.kind = f.kind)), f.queue, f.subject, f.since,
-        f.headline, f.cause, f.error, f.detail, f.advice, f.action, f.arguments
-    from (
-        select f.* from checks as c
-        left join kinds as k on k.kind = c.check_name
-        cross join lateral unnest(coalesce(c.findings, array[pgbaton._finding(
-            c.check_name, null, null, coalesce(k.headline, c.check_name), detail => c.detail, action => k.action,
-            severity => case c.status when 'bad' then 'critical' else 'warning' end, is_alert => c.status = 'bad'
-        )])) as f
-        where c.status <> 'ok'
-        union all
-        select * from pgbaton._find_long_waits(at, queue_ids)
-        union all
-        select * from pgbaton._find_failures(attempts, at)
-        union all
-        select * from pgbaton._find_crashing_jobs(at, queue_ids)
-        union all
-        select * from pgbaton._find_running_blockers(at, queue_ids)
-        union all
-        select * from pgbaton._find_read_only()
-        union all
-        select f.* from checks as c
-        cross join lateral pgbaton._finding(
-            'check', null, null, c.check_name, detail => c.detail, severity => c.status, is_alert => false
-        ) as f
-    ) as f;
+    select * from pgbaton._find_waits(at, queue_ids)
+    union all
+    select * from pgbaton._find_lock_waits(at, queue_ids)
+    union all
+    select * from pgbaton._find_queue_changes(queue_ids)
+    union all
+    select * from pgbaton._find_failures(attempts, at)
+    union all
+    select * from pgbaton._find_crashing_jobs(at, queue_ids)
+    union all
+    select * from pgbaton._find_dead_letters(at, queue_ids)
+    union all
+    select * from pgbaton._find_expired_jobs(at, queue_ids)
+    union all
+    select * from pgbaton._find_late_schedules(at, queue_ids)
+    union all
+    select * from pgbaton._find_skipped_runs(pgbaton._long_ago(at), queue_ids)
+    union all
+    select * from pgbaton._find_missed_maintenance(at, queue_ids)
+    union all
+    select * from pgbaton._find_repairs(at, queue_ids)
+    union all
+    select * from pgbaton._find_restore_faults()
+    union all
+    select * from pgbaton._find_server_limits(at)
+    union all
+    select * from pgbaton._find_read_only();
+    if pgbaton._longest_wait() is null then
+        return next pgbaton._finding(
+            'setting', null, null, 'The parameter pgbaton.longest_wait is not a positive interval',
+            detail => format('It is %s.', pgbaton._quoted(current_setting('pgbaton.longest_wait'))),
+            advice => 'Correct it, with a unit for each number. Until then, 15 minutes are used.'
+        );
+    end if;
 end;
 $$;

@@ -1,5 +1,5 @@
 -- A finding for each queue with a job that has lost three leases, the last one lately, and is still going to run.
--- Examines the 1,000 jobs that were isolated last. queue_ids: null for all queues.
+-- Examines the latest 1,000 losses of each queue.
 create or replace function pgbaton._find_crashing_jobs(at timestamptz, queue_ids integer[])
 returns setof pgbaton.finding
 language plpgsql volatile
@@ -11,10 +11,20 @@ begin
     return query
     select f.*
     from (
-        select distinct on (s.queue_id)
-            q.name, s.lane_id, j.job_id, a.*, count(*) over (partition by s.queue_id, a.losses) as equals
-        from (
-            select n.job_id from pgbaton.suspect_job as n where n.cohort is not null order by n.cohort desc limit 1000
+        select distinct on (q.id)
+            q.name, s.lane_id, j.job_id, a.*, count(*) over (partition by q.id, a.losses) as equals
+        from pgbaton.queue as q
+        cross join lateral (
+            select distinct l.job_id
+            from (
+                select n.job_id from pgbaton.lost_attempt as n
+                where n.queue_id = q.id and n.lost_at > at - least(greatest('1 hour', 2 * q.lease), '1000 years')
+                order by n.queue_id desc, n.lost_at desc
+                limit 1000
+            ) as l
+            where exists (
+                select from pgbaton.suspect_job as u where u.job_id = l.job_id and u.cohort is not null offset 0
+            )
         ) as j
         cross join lateral (
             select count(*) as losses, min(n.lost_at) as since, max(n.lost_at) as last_at
@@ -22,10 +32,8 @@ begin
             having count(*) >= 3
         ) as a
         cross join lateral pgbaton._live_span(j.job_id) as s
-        cross join lateral (select n.name, n.lease from pgbaton.queue as n where n.id = s.queue_id offset 0) as q
-        where s.state not in ('failed', 'cancelling') and (queue_ids is null or s.queue_id = any (queue_ids))
-            and at - a.last_at < greatest('1 hour', 2 * q.lease)
-        order by s.queue_id, a.losses desc, j.job_id
+        where s.state not in ('failed', 'cancelling') and (queue_ids is null or q.id = any (queue_ids))
+        order by q.id, a.losses desc, j.job_id
     ) as c
     cross join lateral (select n.job_type from pgbaton.lane as n where n.id = c.lane_id offset 0) as l
     cross join lateral pgbaton._finding(
@@ -45,7 +53,7 @@ begin
         cause => case when c.equals > 1 then format(
             '%s jobs have lost as many. They are being separated, so the next loss narrows it down.', c.equals
         ) end,
-        severity => 'critical', is_alert => true
+        is_alert => true
     ) as f;
 end;
 $$;

@@ -1,5 +1,5 @@
--- Findings on the queues in which the most jobs expired in the last day, or some just did after failing.
--- queue_ids: null for all queues.
+-- Findings on the queues in which jobs just expired after failing, and on five more in which the most expired in the
+-- last day.
 create or replace function pgbaton._find_expired_jobs(at timestamptz, queue_ids integer[])
 returns setof pgbaton.finding
 language plpgsql stable
@@ -8,15 +8,18 @@ begin
     return query
     select z.*
     from (
-        select n.id, n.name, k.last_day, k.last_expired_at from pgbaton.queue as n
+        select
+            n.id, n.name, k.last_day, k.last_expired_at, r.is_recent,
+            row_number() over (partition by r.is_recent order by k.last_day desc, n.name) as place
+        from pgbaton.queue as n
         cross join lateral pgbaton._expiry_counts(n.id, at) as k
+        cross join lateral (
+            select k.last_day > 0 and exists (
+                select from pgbaton.expired_retry as x
+                where x.queue_id = n.id and x.has_expired and x.expired_at > at - interval '15 minutes'
+            )
+        ) as r (is_recent)
         where k.last_day > 0 and (queue_ids is null or n.id = any (queue_ids))
-        -- So that no note displaces an alarm.
-        order by exists (
-            select from pgbaton.expired_retry as r
-            where r.queue_id = n.id and r.has_expired and r.expired_at > at - interval '15 minutes'
-        ) desc, k.last_day desc, n.name
-        limit 5
     ) as q
     cross join lateral (
         select
@@ -59,10 +62,12 @@ begin
         arguments => pgbaton._job_search(jsonb_build_object('queue', q.name, 'states', array['expired'])),
         severity => case
             when e.last_at > at - interval '15 minutes' then 'critical'
-            when e.jobs > 0 or q.last_expired_at > at - interval '1 hour' then 'warning'
+            when q.last_expired_at > at - interval '1 hour' then 'warning'
+            else 'info'
         end,
         is_alert => e.last_at > at - interval '15 minutes'
     ) as z
+    where q.is_recent or q.place <= 5
     order by q.last_day desc, q.name;
 end;
 $$;

@@ -24,7 +24,7 @@ begin
         return next pgbaton._finding(
             'read-only', null, null, 'The database is read-only, so no job is enqueued, claimed or finished',
             cause => 'default_transaction_read_only is on. Some hosts do that when the disk is nearly full.',
-            advice => 'Free or add disk space if it is short, and turn that setting off.'
+            advice => 'Free or add disk space if it is short, and turn that setting off.', is_alert => true
         );
     end if;
 end;

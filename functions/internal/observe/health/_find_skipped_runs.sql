@@ -1,5 +1,5 @@
 -- Findings on the schedules whose run waits, or was left out, for a job that has had their key since before the given
--- time, and the paused ones that began to miss runs in the week before it. queue_ids: null for all queues.
+-- time, and the paused ones that began to miss runs in the week before it.
 create or replace function pgbaton._find_skipped_runs(before timestamptz, queue_ids integer[])
 returns setof pgbaton.finding
 language plpgsql volatile

@@ -1,5 +1,5 @@
 -- The tenants (empty: whole queues) that snoozes have paused repeatedly since before the given time, and since when
--- that has held up other jobs without any job completing. Examines the 100 oldest. queue_ids: null for all queues.
+-- that has held up other jobs without any job completing. Examines the 100 oldest of each queue.
 create or replace function pgbaton._snoozed_tenants(at timestamptz, before timestamptz, queue_ids integer[])
 returns table (queue_id integer, tenant text, since timestamptz)
 language plpgsql volatile
@@ -14,16 +14,21 @@ declare
     v_second_since timestamptz;
 begin
     v_pauses := array(
-        select row(p.*)::pgbaton.timed_pause from (
-            select distinct on (n.queue_id, n.tenant) n.* from pgbaton.timed_pause as n
-            -- Between two pauses, the next job runs until it is snoozed.
-            where n.ends_at > at - interval '1 minute' and n.paused_at < n.ends_at and n.snoozed_since is not null
-                and (queue_ids is null or n.queue_id = any (queue_ids))
-            order by n.queue_id, n.tenant, n.ends_at desc
-        ) as p
-        where p.snoozed_since < before and p.previous_at is not null
-        order by p.snoozed_since
-        limit 100
+        select o.pause
+        from (
+            select
+                row(p.*)::pgbaton.timed_pause as pause,
+                row_number() over (partition by p.queue_id order by p.snoozed_since) as place
+            from (
+                select distinct on (n.queue_id, n.tenant) n.* from pgbaton.timed_pause as n
+                -- Between two pauses, the next job runs until it is snoozed.
+                where n.ends_at > at - interval '1 minute' and n.paused_at < n.ends_at and n.snoozed_since is not null
+                    and (queue_ids is null or n.queue_id = any (queue_ids))
+                order by n.queue_id, n.tenant, n.ends_at desc
+            ) as p
+            where p.snoozed_since < before and p.previous_at is not null
+        ) as o
+        where o.place <= 100
     );
     -- No index finds retries by lane, so they are read once for all tenants of a queue.
     with tenants as materialized (select p.queue_id, p.tenant from unnest(v_pauses) as p where p.tenant <> '')

@@ -294,10 +294,12 @@ class MonitorCalls(Caller):
         return await self._values(str, "granted_queues", {}, action=text(action))
 
     async def health(self) -> list[HealthCheck]:
-        """Health checks of the server and the queues.
+        """Sums up the findings as checks of the server and the queues.
 
-        Each has a status (ok, warn or bad) and a detail that gives the finding and, if there is
-        a problem, what to do. A queue-restricted role gets the checks of its queues.
+        A check is bad while one of its findings is an alert, so there is a bad check exactly
+        while there is an alarm. It reads what alarms reads.
+
+        A queue-restricted role gets the checks of its queues.
 
         Raises NotPermitted.
 

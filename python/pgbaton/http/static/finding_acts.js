@@ -35,15 +35,12 @@ const ACTIONS = {
   act_on_jobs: ({ action, filter }) => [
     jobsLink(filter), ...bulkButtons(`${(JOBS[filter.states?.join()] ?? "matching jobs").toLowerCase()} of ${filter.queue}`, new URLSearchParams(searchOf(filter)), [action]),
   ],
-  blocked_jobs: blockedLink("Blocked jobs"),
   blocked_keys: blockedLink("Blocked keys"),
   cancel_jobs: ({ job_ids: [id] }, finding) => onJob("cancel")({ job_id: id }, finding),
-  change_priority: onJob("priority"),
   failure_causes: (_, { queue }) => may("list_dead_jobs", queue) && link("list_dead_jobs", "Dead letters", "dead", queue),
   find_jobs: ({ filter }) => jobsLink(filter),
   get_job: jobLink,
-  get_key: ({ queue, singleton_key: key }) => may("find_jobs", queue) && link("find_jobs", "Key", "key", queue, key),
-  job_type_stats: ({ queue }, { subject }) => link("job_type_stats", "Figures by type", "types", queue, subject.busy_job_type ?? subject.job_type),
+  job_type_stats: ({ queue }, { subject }) => link("job_type_stats", "Figures by type", "types", queue, subject.job_type),
   list_schedules: () => link("list_schedules", "Schedules", "schedules"),
   list_workers: () => link("list_workers", "Workers", "workers"),
   mark_worker_unresponsive: ({ worker_id: id }, _, latest) => releaseButton(() => latest().workers.rows?.find((worker) => worker.worker_id === id)),
@@ -54,14 +51,12 @@ const ACTIONS = {
   ],
   resume_queue: ({ queue }) => may("resume_queue", queue) && pauseButton(queue, true),
   resume_tenant: ({ queue, tenant }) => may("resume_tenant", queue) && resumeButton(queue, tenant),
-  retry_job: onJob("retry"),
   set_queue_limits: ({ queue }, _, latest) => {
     const own = (part) => latest()[part].rows?.find((row) => row.queue === queue);
     // The form sets all limits, so it must know the present ones.
     return may("set_queue_limits", queue) && latest().limits.rows && own("queues") && limitsButton(own("queues"), () => own("limits"));
   },
   set_tenant_limits: ({ queue }) => may("set_tenant_limits", queue) && link("live_stats", "Tenants", "queue", queue),
-  skip_job: onJob("skip"),
   stop_waiting: onJob("stop_waiting"),
   why_not_running: jobLink,
 };

@@ -224,11 +224,11 @@ const FAILED_CHECK = {
 };
 
 function showFindings(picture) {
-  const error = picture.health.error ?? picture.findings?.error;
+  const error = picture.findings?.error;
   const failed = error === undefined ? [] : [{ ...FAILED_CHECK, headline: `The check failed: ${error}` }];
   const findings = [...failed, ...(picture.findings?.rows ?? [])];
   findingList.show(findings, picture);
-  const isFine = findings.every(({ severity }) => severity === "info") && !picture.slots?.some((usage) => usage.is_stalled);
+  const isFine = findings.every(({ severity }) => severity === "info");
   setText($("#fine"), isFine && !picture.queues.error ? "No problems." : "");
   $("#fine").classList.remove("bad");
 }

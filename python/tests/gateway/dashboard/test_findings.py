@@ -33,7 +33,7 @@ def show(page):
     page.reload()
 
     def send(*findings, slots=()):
-        picture = {part: {"rows": []} for part in ("health", "limits", "queues", "totals")}
+        picture = {part: {"rows": []} for part in ("limits", "queues", "totals")}
         picture |= {"workers": {"rows": []}, "findings": {"rows": findings}, "slots": slots}
         page.evaluate("(text) => send(text)", f"event: picture\ndata: {json.dumps(picture)}\n\n")
 
@@ -127,11 +127,9 @@ def test_home_shows_an_incident_once(page, show):
     expect(page.locator("#health dl").first.get_by_role("link", name="two")).to_be_visible()
 
 
-def test_home_says_what_fills_the_slots_and_is_not_fine_while_they_stall(page, show):
+def test_home_says_what_fills_the_slots(page, show):
     usage = {"slots": 6, "used_slots": 6, "queue": "orders", "job_type": MARKUP, "jobs": 5}
     usage |= {"running_for": 600, "usual_run_time": 4}
-    for is_stalled, verdict in ((False, "No problems."), (True, "")):
-        show(slots=[usage | {"is_stalled": is_stalled}])
-        expect(page.locator("#fine")).to_have_text(verdict)
+    show(slots=[usage | {"is_stalled": True}])
     line = f"6 of 6 slots: 5 {MARKUP} in orders, 10 min, usually 4 s"
     expect(page.locator("#slots .bad")).to_have_text(line)

@@ -317,7 +317,7 @@ def test_an_invalid_condition_is_not_ignored(
 @pytest.mark.slow
 def test_unavailable_health_is_not_shown_as_healthy(page: Page) -> None:
     picture = {name: {"rows": []} for name in ("limits", "queues", "totals", "workers")}
-    picture["health"] = {"error": "canceling statement due to statement timeout"}  # type: ignore[dict-item]
+    picture["findings"] = {"rows": [], "error": "canceling statement"}  # type: ignore[dict-item]
     said = f"event: picture\ndata: {json.dumps(picture)}\n\n"
     page.route(
         "**/ui/live", lambda route: route.fulfill(body=said, content_type="text/event-stream")

@@ -137,7 +137,7 @@ def test_a_locked_table_fails_only_its_steps(
             assert all(error[:5] == "55P03" for error in failed.values()), (table, failed)
             noted = db.one("select detail from pgbaton.health() where check_name = 'maintenance'")
             if table != "upkeep_failure":  # health() counts all failures, and names ten
-                assert f"Failing steps: {len(failed)}," in noted, (table, failed)
+                assert f"Failing steps of maintenance: {len(failed)}." in noted, (table, failed)
                 named = [name for name in failed if re.search(rf"[:;] {re.escape(name)} \(", noted)]
                 assert len(named) == min(len(failed), 10), (table, failed, noted)
         db.rollback()

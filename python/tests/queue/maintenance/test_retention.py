@@ -185,15 +185,14 @@ def test_health_sees_an_old_snapshot(open_session: Open, db: Session, clock: Clo
     clock.advance("6 minutes")
     assert snapshot()[0] == "warn"
     # An autovacuum that began before the reader is older for as long as it runs.
-    wait_until(
-        lambda: f"pg_terminate_backend({reader.pid})" in snapshot()[1], "the reader is named"
-    )
+    named = "select arguments from pgbaton.findings() where action = 'pg_terminate_backend'"
+    wait_until(lambda: db.rows(named) == [({"pid": reader.pid},)], "the reader is named")
     clock.advance("1 hour")
     assert snapshot()[0] == "bad"
     reader.commit()
     # An autovacuum has a snapshot as well, and is an hour old by the clock of the test.
     status, detail = snapshot()
-    assert status == "ok" or f"({reader.pid})" not in detail
+    assert status == "ok" or f"session {reader.pid} " not in detail
 
 
 def test_the_inbox_is_left_alone_while_somebody_writes(

@@ -146,7 +146,6 @@ NOTES = {
     " create_schedule('often', 'one', '* * * * *'), elapse('16 minutes')",
     "stopped": "steady(), skip('40 minutes')",
     "expired": "enqueue_job('q', expires_in => '1 s'), elapse('1 minute')",
-    "stale workers": "add('q', 1), beat(), hold('q'), skip('2 days')",
     "ended leases": "add('q', 1), hold('q'), skip('2 days')",
     "clock": "skip('-1 hour')",
     "setting": "set_config('pgbaton.longest_wait', 'soon', false)",
@@ -158,20 +157,20 @@ NOTES = {
     "old dead letters": f"{DEAD}, elapse('1 hour')",
 }
 
-SERVER = "_health_of_server"
+SERVER = "_server_readings"
 READINGS = {
     "transaction ids": (SERVER, "age(d.datfrozenxid)", "1700000001"),
     "notify queue": (SERVER, "pg_notification_queue_usage()", "0.51"),
-    "standbys": (SERVER, "age(r.backend_xmin) as xids\n    into v_standby\n    from"
-        " pg_stat_replication as r", "100000001 as xids into v_standby"
-        " from (values ('s', 1, '3'::xid)) as r (application_name, pid, backend_xmin)"),
-    "replication slots": (SERVER, "age(coalesce(s.xmin, s.catalog_xmin)) as xids into v_slot\n"
-        "    from pg_replication_slots as s", "100000001 as xids into v_slot"
-        " from (values ('s', '3'::xid, '3'::xid)) as s (slot_name, xmin, catalog_xmin)"),
-    "dead rows": (SERVER, "sum(t.n_dead_tup)", "10000001"),
+    "standbys": (SERVER, "age(r.backend_xmin), null\n    from pg_stat_replication as r",
+        "100000001, null from (values ('s', 1, '3'::xid))"
+        " as r (application_name, pid, backend_xmin)"),
+    "replication slots": (SERVER, "age(coalesce(s.xmin, s.catalog_xmin)), null\n"
+        "    from pg_replication_slots as s",
+        "100000001, null from (values ('s')) as s (slot_name)"),
+    "dead rows": (SERVER, "sum(pg_stat_get_dead_tuples(t.id))", "10000001"),
     "prepared transactions": (SERVER, "pg_prepared_xacts as p", "(select 'g' as gid,"
         " at - interval '61 minutes' as prepared, current_database() as database) as p"),
-    "broken keys": ("_health_of_queues", "'set_aside'", "'pause_queue'"),
+    "broken keys": ("_find_repairs", "'set_aside'", "'pause_queue'"),
 }  # fmt: skip
 """States that a test server cannot reach soon: the function, what it reads, and a stand-in."""
 
@@ -261,15 +260,27 @@ def scene(conn):
 
 
 def harms(conn):
-    return dict(conn.execute("select kind, harm from pgbaton._health_finding_kinds()").fetchall())
+    return dict(conn.execute("select kind, harm from pgbaton._finding_kinds()").fetchall())
 
 
 def is_alert(conn, kind):
-    """None if there is no such finding. The alarms must agree."""
+    """None if there is no such finding. The alarms and the checks must agree."""
     [(found,)] = conn.execute("select bool_or(is_alert) from findings() where kind = %s", [kind])
     alarms = conn.execute("select distinct harm from alarms() where kind = %s", [kind]).fetchall()
     assert alarms == ([(harms(conn)[kind],)] if found else [])
+    [(is_bad, has_alarm)] = conn.execute(
+        "select bool_or(status = 'bad'), exists (select from alarms()) from health()"
+    )
+    assert is_bad == has_alarm
     return found
+
+
+def test_an_alert_of_any_kind_makes_a_check_bad(conn):
+    assert not conn.execute(
+        "select k.kind from pgbaton._finding_kinds() as k where k.harm is not null and not exists ("
+        " select from pgbaton._checks_of(array[pgbaton._finding(k.kind, null, null, '',"
+        " is_alert => true)]) where status = 'bad')"
+    ).fetchall()
 
 
 def test_every_kind_has_a_case(conn):

@@ -20,7 +20,7 @@ def clock(db: Session):
 
 @pytest.fixture
 def jobs(db: Session, clock: Clock) -> list[int]:
-    """Two jobs that have waited long enough for health() to report them."""
+    """Two jobs that have waited long enough to be an alarm."""
     db.rows("select pgbaton.create_queue('q'), pgbaton.set_tenant_mode('q')")
     db.take_keys_as_labels()
     jobs = [db.enqueue("q", key, tags=["tenant:a"]) for key in "ab"]
@@ -36,15 +36,10 @@ def why(db: Session, job: int) -> str:
     return db.one("select pgbaton.why_not_running(%s)", job)
 
 
-def health(db: Session) -> str:
-    return db.one("select detail from pgbaton.health() where check_name = 'waiting jobs'")
-
-
-def notes(db: Session) -> list[str]:
-    return db.one(
-        "select array(select concat_ws(' ', kind || ':', headline, cause, detail)"
-        " from pgbaton._find_long_waits(pgbaton._now(), null))"
-    )
+def findings(db: Session) -> dict[str, str]:
+    """Their words, by kind."""
+    words = "select kind, concat_ws(' ', headline, cause, advice) from pgbaton.findings('q')"
+    return dict(db.rows(words))
 
 
 @pytest.mark.parametrize(
@@ -62,7 +57,7 @@ def test_a_change_that_waits_for_an_open_claim(db: Session, open_session, jobs, 
     assert db.claim("q") == {}
     assert holds(db, jobs[1]) == ("ready", ["queue change"])
     changer = f"session {operator.pid} changes or drops it."
-    for text in (why(db, jobs[1]), health(db), notes(db)[0]):
+    for text in (why(db, jobs[1]), findings(db)["backlog"], findings(db)["queue change"]):
         assert f"{changer} The change waits for session {worker.pid}." in text
         assert "worker" not in text
 
@@ -70,7 +65,7 @@ def test_a_change_that_waits_for_an_open_claim(db: Session, open_session, jobs, 
     call.rows()
     assert f"{changer} They go on when its transaction ends." in why(db, jobs[1])
     operator.rollback()
-    assert (holds(db, jobs[1]), notes(db)) == (("ready", ["no worker"]), [])
+    assert (holds(db, jobs[1]), [*findings(db)]) == (("ready", ["no worker"]), ["no worker"])
 
 
 def test_a_change_that_stops_no_claim_is_no_hold(db: Session, open_session, jobs):
@@ -101,7 +96,7 @@ def test_an_open_transaction_that_claims_skip(db: Session, open_session, jobs, s
 
     assert db.claim("q") == {}
     assert holds(db, jobs[1]) == ("ready", ["open transaction"])
-    for text in (why(db, jobs[1]), health(db)):
+    for text in (why(db, jobs[1]), findings(db)["backlog"]):
         assert f"an open transaction (session {other.pid}) has locked" in text
     other.rollback()
     assert holds(db, jobs[1]) == ("ready", ["no worker"])

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 from sessions import Clock, Session
 from workers import wait_until
@@ -53,22 +51,22 @@ def test_the_holder_and_all_who_wait_are_named(db: Session, open_session, key):
 def test_health_says_who_waits(db: Session, open_session):
     holder, waiters = open_session(), [open_session(), open_session()]
     snapshot = "select detail from pgbaton.health() where check_name = 'oldest snapshot'"
-    notes = "select queue, kind, n::text from pgbaton._find_long_waits(pgbaton._now(), null) as n"
+    notes = (
+        "select queue, action, arguments, detail from pgbaton.findings()"
+        " where kind = 'open transaction'"
+    )
     db.rows(ENQUEUE)
     with Clock(db.conn) as clock:
         holder.begin()
         holder.rows(ENQUEUE)
         clock.advance("10 minutes")
-        assert "It has locked keys" in db.one(snapshot)
         assert db.rows(notes) == []
 
         calls = [waiter.start(ENQUEUE).until_blocked() for waiter in waiters]
-        [(queue, hold, note)] = db.rows(notes)
-        assert (queue, hold) == ("q", "open transaction")
+        [(*found, note)] = db.rows(notes)
+        assert found == ["q", "pg_terminate_backend", {"pid": holder.pid}]
         for text in (note, db.one(snapshot)):
             assert all(f"session {waiter.pid}" in text for waiter in waiters)
-            assert re.search(rf"pg_terminate_backend\W.*{holder.pid}", text)
-            assert "stay fast" not in text
 
         clock.advance("-10 minutes")
         assert db.rows(notes) == [], "a brief wait is normal"

@@ -59,6 +59,11 @@ def test_every_kind_of_wait_cause_has_a_scene(conn):
     files = _assemble.function_files(_assemble.source_root())
     source = "".join(file.read_text("utf-8") for file in files)
     kinds = set(re.findall(r"_wait_cause\(\s*'([a-z ]+)'", source))
-    kinds |= {hold for (hold,) in conn.execute("select hold from pgbaton._hold_kinds()")}
+    kinds |= {hold for (hold,) in conn.execute("select hold from pgbaton._hold_statuses()")}
     shown = re.findall(r"(?m)^> \[([a-z, ]+)\]", TRANSCRIPT.read_text("utf-8"))
     assert kinds - set(", ".join(shown).split(", ")) == set()
+
+
+def test_every_kind_of_finding_has_a_scene(conn):
+    kinds = {kind for (kind,) in conn.execute("select kind from pgbaton._finding_kinds()")}
+    assert kinds == set(re.findall(r"(?m)^> \{([a-z -]+)\}", TRANSCRIPT.read_text("utf-8")))
