@@ -18,7 +18,8 @@ begin
         select h.*, l.job_type
         from (
             select
-                s.queue_id, s.lane_id, s.lo, s.hi - s.lo + 1 as jobs, s.claimed_at, coalesce(
+                s.queue_id, s.lane_id, sum(s.hi - s.lo + 1) as jobs, min(s.claimed_at) as since,
+                array_agg(s.lo) as ids, array_agg(s.claimed_at) as times, coalesce(
                     (takers -> s.worker_id)::boolean,
                     bool_or(s.queue_id = _why_slots_are_full.queue_id) over (partition by s.worker_id)
                 ) as is_taker
@@ -28,6 +29,7 @@ begin
                     then s.queue_id = _why_slots_are_full.queue_id and (key is null or s.singleton_key = key)
                 else queue_ids is null or s.queue_id = any (queue_ids)
             end
+            group by s.worker_id, s.queue_id, s.lane_id
         ) as h
         cross join lateral (select n.job_type, n.tenant from pgbaton.lane as n where n.id = h.lane_id offset 0) as l
         where h.is_taker and (_why_slots_are_full.tenant is null or l.tenant = _why_slots_are_full.tenant)
@@ -38,11 +40,11 @@ begin
             (select q.name from pgbaton.queue as q where q.id = h.queue_id), sum(h.jobs),
             pgbaton._count_text((sum(sum(h.jobs)) over ())::bigint, 'running job')
         ),
-        array(select n.lo from held as n order by n.claimed_at, n.lo)
+        array(select u.id from held as n cross join unnest(n.ids, n.times) as u (id, at) order by u.at, u.id)
     into v_busiest, v_ids
     from held as h
     group by h.queue_id, h.job_type
-    order by sum(h.jobs) desc, min(h.claimed_at), h.queue_id, h.job_type
+    order by sum(h.jobs) desc, min(h.since), h.queue_id, h.job_type
     limit 1;
     select
         (array_agg(w.advice order by s.place) filter (where w.advice is not null))[1] as advice,
