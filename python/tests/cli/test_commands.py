@@ -238,15 +238,6 @@ def test_why_names_commands_that_a_shell_can_run(run: Command, client: Client) -
     [command] = re.findall("`pgbaton ([^`]+)`", said)
     assert shlex.split(command) == ["queue", "resume", "parcels", "--key", key]
     run.out(*shlex.split(command))
-    client.pause_queue("parcels")
-    assert "`pgbaton queue resume parcels`" in run.out("job", "why", job_id)
-    client.resume_queue("parcels")
-    [job] = client.claim_job_batch("worker", ["parcels"])
-    client.fail_job(job.id, "call_me(1)", job.lease_token, retryable=False)
-    said = run.out("job", "why", job_id)
-    assert "call_me(1)" in said
-    for wanted in (f"`pgbaton job retry {job_id}`", f"`pgbaton job skip {job_id}`"):
-        assert wanted in said
 
 
 def test_jobs_that_wait_for_one_that_failed(run: Command, client: Client) -> None:

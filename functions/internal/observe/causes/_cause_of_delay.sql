@@ -1,11 +1,12 @@
 -- The cause for a job that is not due; otherwise null. It advises on repeated snoozes that have held up a key for
--- longer than longest_wait, and on a backoff of which more than that remains.
+-- longer than longest_wait, and on a backoff of which more than that remains. Reads the latest 200 failed attempts.
 create or replace function pgbaton._cause_of_delay(job pgbaton.job_info, span pgbaton.span)
 returns pgbaton.wait_cause
 language plpgsql volatile
 as $$
 declare
     v_now constant timestamptz := pgbaton._now();
+    v_error_cause constant text := pgbaton._error_cause(left(job.error_message, 1000));
     v_kind text := 'delay';
     v_headline text := format('Job %s is not due yet', job.id);
     v_snoozes bigint;
@@ -37,8 +38,20 @@ begin
         if span.run_at - v_now > coalesce(pgbaton._longest_wait(), '15 minutes')
             and pgbaton._is_overload(job.error_message) is not true
         then
-            v_advice := pgbaton._why_not_to_retry(job.id, span.queue_id);
-            if v_advice is null then
+            perform from (
+                select n.job_id, n.message from pgbaton.job_error as n
+                where n.failed_at > v_now - interval '5 minutes'
+                order by n.failed_at desc
+                limit 200
+            ) as e
+            where e.job_id <> job.id and case when pgbaton._error_cause(e.message) = v_error_cause then
+                (pgbaton._live_span(e.job_id)).queue_id = (span).queue_id
+            end
+            limit 1;
+            if found then
+                v_advice := 'Other jobs failed with the same error in the last five minutes, so fix its cause before '
+                    'any retry.';
+            else
                 v_advice := 'Run it now if the cause of its failure is gone.';
                 v_actions := pgbaton._cause_action('reschedule_job', job.queue, job.id);
             end if;

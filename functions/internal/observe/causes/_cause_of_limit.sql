@@ -1,5 +1,5 @@
--- The cause for a row of _holds_of_jobs that names a timed pause, a limit or another session. Null for other holds, and
--- if the hold has ended between the reads.
+-- The cause for a row of _holds_of_jobs that names a timed pause or a limit. Null for other holds, and if the limit was
+-- removed between the reads.
 create or replace function pgbaton._cause_of_limit(
     job pgbaton.job_info, queue pgbaton.queue, hold text, since timestamptz, until timestamptz
 )
@@ -23,7 +23,14 @@ begin
                 ' ', 'Job ' || pgbaton._pausing_job(queue, coalesce(v_tenant, '')) || ' asked for the pause and may '
                 'ask again when it next runs, even after a resume; cancel it if it keeps doing so. A batch handler '
                 'asks for all jobs of its list, so another of them may be the cause.',
-                pgbaton._why_own_limits(queue.id, v_tenant)
+                (
+                    select 'The tenant also has limits of its own: ' || nullif(concat_ws(
+                        ' and ', case when not l.inherits_max_running then l.max_running || ' at once' end,
+                        case when not l.inherits_rate then pgbaton._rate_words(l.rate_count, l.rate_interval) end
+                    ), '') || '.'
+                    from pgbaton._tenant_limit(queue.id, v_tenant) as l
+                    where l.tenant <> ''
+                )
             );
             v_action := case when v_tenant is null then 'resume_queue' else 'resume_tenant' end;
         when 'key rate' then
@@ -53,24 +60,6 @@ begin
                 end
             into v_limit, v_advice
             from pgbaton._tenant_limit(queue.id, v_tenant) as l;
-        when 'queue change' then
-            return (
-                select pgbaton._wait_cause(
-                    hold, job.id, queue.name, format('Another session is changing queue "%s"', queue.name),
-                    'For now, ' || w.why, since => since
-                )
-                from pgbaton._why_queue_changes(queue) as w (why)
-                where w.why is not null
-            );
-        when 'open transaction' then
-            return (
-                select pgbaton._wait_cause(
-                    hold, job.id, queue.name, format('An open transaction holds up job %s', job.id),
-                    'It is claimable, but ' || w.why, since => since
-                )
-                from pgbaton._why_locked(job.id) as w (why)
-                where w.why is not null
-            );
         else
             return null;
     end case;

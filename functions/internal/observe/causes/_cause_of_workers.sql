@@ -1,4 +1,5 @@
--- The cause for a row of _holds_of_jobs that concerns the workers; null for other holds.
+-- The cause for a row of _holds_of_jobs that concerns the workers, or a session that makes their claims skip the job.
+-- Null for other holds, and if that session's transaction has ended between the reads.
 -- action: the caller learns only of the queues on which it was granted this.
 create or replace function pgbaton._cause_of_workers(
     job pgbaton.job_info, span pgbaton.span, hold text, since timestamptz, until timestamptz, action text
@@ -53,12 +54,20 @@ begin
                 'If the wait lasts, check that one takes queue "%s", job type "%s" and tags %s.',
                 job.queue, job.job_type, job.tags
             );
+        when hold = 'queue change' then
+            v_headline := format('Another session is changing queue "%s"', job.queue);
+            select pgbaton._why_queue_changes(q) into v_advice from pgbaton.queue as q where q.id = span.queue_id;
+        when hold = 'open transaction' then
+            v_headline := format('An open transaction holds up job %s', job.id);
+            v_advice := 'The job or the free capacity of its limit is locked by '
+                || pgbaton._name_sessions(pgbaton._job_lockers(span), ' or ')
+                || '. Claims skip it until that transaction ends, so commit it or roll it back.';
         else
             return null;
     end case;
-    return pgbaton._wait_cause(
+    return case when v_advice is not null then pgbaton._wait_cause(
         hold, job.id, job.queue, v_headline, v_advice,
         since => pgbaton._ready_since(job.id, span.queue_id, span.held_key, since), until => until
-    );
+    ) end;
 end;
 $$;

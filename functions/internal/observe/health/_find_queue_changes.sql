@@ -11,7 +11,7 @@ begin
     cross join lateral pgbaton._finding(
         'queue change', q.name, null,
         format('No job of %s starts while a session changes the queue', pgbaton._subject_text(q.name)),
-        advice => 'End the open transaction that makes or holds up the change.', cause => 'The ' || c.cause
+        advice => 'End the open transaction that makes or holds up the change.', cause => c.cause
     ) as f
     where (queue_ids is null or q.id = any (queue_ids)) and c.cause is not null;
 end;

@@ -5,7 +5,13 @@ returns table (lane_id integer, until timestamptz)
 language plpgsql volatile
 as $$
 begin
-    if lane_ids = '{}' or not pgbaton._has_list_workers(at) then
+    if lane_ids = '{}' then
+        return;
+    end if;
+    perform from (select p.subscriptions from pgbaton._worker_pools(at) as p offset 0) as w
+    where w.subscriptions @? '$[*].max_wait'
+    limit 1;
+    if not found then
         return;
     end if;
     return query

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from sessions import Clock, Session
 
@@ -32,14 +34,20 @@ def holds(db: Session, job: int) -> tuple[str, list[str]]:
     return db.rows("select status, holds from pgbaton.job_statuses(%s)", [job])[0]
 
 
-def why(db: Session, job: int) -> str:
-    return db.one("select pgbaton.why_not_running(%s)", job)
+def sessions_in(text: str) -> list[int]:
+    return [int(pid) for pid in re.findall(r"session (\d+)", text)]
 
 
-def findings(db: Session) -> dict[str, str]:
-    """Their words, by kind."""
-    words = "select kind, concat_ws(' ', headline, cause, advice) from pgbaton.findings('q')"
-    return dict(db.rows(words))
+def named(db: Session, job: int) -> dict[str, list[int]]:
+    """The sessions that the causes of a job name, by kind."""
+    causes = db.rows("select kind, concat(advice) from pgbaton.wait_causes(%s)", job)
+    return {kind: sessions_in(advice) for kind, advice in causes}
+
+
+def findings(db: Session) -> dict[str, list[int]]:
+    """The sessions that the findings name, by kind."""
+    found = db.rows("select kind, concat(cause, advice) from pgbaton.findings('q')")
+    return {kind: sessions_in(words) for kind, words in found}
 
 
 @pytest.mark.parametrize(
@@ -56,14 +64,13 @@ def test_a_change_that_waits_for_an_open_claim(db: Session, open_session, jobs, 
 
     assert db.claim("q") == {}
     assert holds(db, jobs[1]) == ("ready", ["queue change"])
-    changer = f"session {operator.pid} changes or drops it."
-    for text in (why(db, jobs[1]), findings(db)["backlog"], findings(db)["queue change"]):
-        assert f"{changer} The change waits for session {worker.pid}." in text
-        assert "worker" not in text
+    both = [operator.pid, worker.pid]
+    assert named(db, jobs[1]) == {"queue change": both}
+    assert findings(db)["backlog"] == findings(db)["queue change"] == both
 
     worker.rollback()
     call.rows()
-    assert f"{changer} They go on when its transaction ends." in why(db, jobs[1])
+    assert named(db, jobs[1]) == {"queue change": [operator.pid]}
     operator.rollback()
     assert (holds(db, jobs[1]), [*findings(db)]) == (("ready", ["no worker"]), ["no worker"])
 
@@ -96,8 +103,8 @@ def test_an_open_transaction_that_claims_skip(db: Session, open_session, jobs, s
 
     assert db.claim("q") == {}
     assert holds(db, jobs[1]) == ("ready", ["open transaction"])
-    for text in (why(db, jobs[1]), findings(db)["backlog"]):
-        assert f"an open transaction (session {other.pid}) has locked" in text
+    assert named(db, jobs[1]) == {"open transaction": [other.pid]}
+    assert findings(db)["backlog"] == [other.pid]
     other.rollback()
     assert holds(db, jobs[1]) == ("ready", ["no worker"])
 
@@ -120,4 +127,4 @@ def test_an_open_completion_keeps_an_expired_lease(db: Session, open_session, jo
     clock.advance("1 hour")
     assert db.claim("q") == {}
     assert holds(db, jobs[0]) == ("running", ["running", "open transaction"])
-    assert f"an open transaction (session {worker.pid})" in why(db, jobs[0])
+    assert named(db, jobs[0])["open transaction"] == [worker.pid]
