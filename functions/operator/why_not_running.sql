@@ -1,5 +1,6 @@
 -- The rows of wait_causes as text: the immediate reason first, and each cause with its advice and the calls that
--- resolve it. The wording may change, so a program should read the rows. Raises PB002 or 22004.
+-- resolve it. The wording may change, so a program should read the rows. It reads up to 10,000 of the jobs that it
+-- waits for. Raises PB002 or 22004.
 create or replace function pgbaton.why_not_running(job_id bigint)
 returns text
 language plpgsql volatile security definer

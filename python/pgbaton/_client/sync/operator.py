@@ -881,7 +881,8 @@ class OperatorCalls(Caller):
         """The rows of wait_causes as text: the immediate reason first, and each cause with its
         advice and the calls that resolve it.
 
-        The wording may change, so a program should read the rows.
+        The wording may change, so a program should read the rows. It reads up to 10,000 of the
+        jobs that it waits for.
 
         Raises UnknownJob or psycopg.errors.NullValueNotAllowed.
 
