@@ -38,7 +38,7 @@ begin
             end
         )) as p
     ), own_failures as materialized (
-        select e.* from pgbaton._errors_of_queues(queue_ids, since, until, max_rows / 8) as e
+        select e.* from pgbaton._errors_of_queues(queue_ids, since, until, 100, 500) as e
         where exists (select from periods as p where p.source = 'failed' and p.weight > 1)
     )
     select

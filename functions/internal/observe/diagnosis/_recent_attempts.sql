@@ -8,7 +8,7 @@ begin
         select a
         from unnest('{7 days,1 hour,5 minutes}'::interval[], '{1 hour,5 minutes,-1 microsecond}'::interval[])
             as p (since, until)
-        cross join lateral pgbaton._ended_attempts(queue_ids, at - p.since, at - p.until, 4000) as a
+        cross join lateral pgbaton._ended_attempts(queue_ids, at - p.since, at - p.until, 3000) as a
         where a.outcome is not null
     );
 end;

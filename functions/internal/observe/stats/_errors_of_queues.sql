@@ -1,8 +1,8 @@
 -- Up to max_rows attempts of each of these queues that failed from since to just before until. They are found through
 -- the queue's own jobs, so other queues do not hide them. Reads what _retried_spans reads and, of each queue, up to
--- max_rows each of the dead letters and history rows since then, and of the errors of those jobs.
+-- max_spans each of the dead letters and history rows since then, and max_rows errors of those jobs.
 create or replace function pgbaton._errors_of_queues(
-    queue_ids integer[], since timestamptz, until timestamptz, max_rows integer
+    queue_ids integer[], since timestamptz, until timestamptz, max_spans integer, max_rows integer
 )
 returns table (
     queue_id integer, job_id bigint, attempt integer, worker_id text, claimed_at timestamptz, failed_at timestamptz
@@ -12,7 +12,7 @@ as $$
 begin
     return query
     with spans as (
-        select s.queue_id, s.lo, s.hi from pgbaton._retried_spans(queue_ids, max_rows) as s
+        select s.queue_id, s.lo, s.hi from pgbaton._retried_spans(queue_ids, max_spans) as s
         where (s.changed_at < since) is not true
         union all
         select q.id, s.lo, s.hi
@@ -22,7 +22,7 @@ begin
             where n.queue_id = q.id and n.state = 'failed' and not n.ready and n.run_at is null
                 and n.changed_at >= since
             order by n.run_at, n.queue_id, n.changed_at
-            limit max_rows
+            limit max_spans
         ) as s
         union all
         select q.id, s.lo, s.hi
@@ -34,7 +34,7 @@ begin
                 select n.lo, n.hi, n.state, n.attempt from pgbaton._history_of_group(l.id, since, 'infinity') as n
                 offset 0
             ) as h
-            limit max_rows
+            limit max_spans
         ) as s
         where s.attempt > (s.state = 'completed')::integer
     )

@@ -33,7 +33,7 @@ begin
             select q.id from pgbaton.queue as q
             except
             select s.queue_id from sampled as s group by s.queue_id having count(*) >= max_rows / 10
-        ), since, until, max_rows / 2) as f
+        ), since, until, max_rows / 2, max_rows / 2) as f
         where v_slices > 1
     )
     select f.queue_id, sum(f.weight)::bigint
