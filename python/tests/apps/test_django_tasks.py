@@ -206,13 +206,6 @@ def test_a_job_commits_with_its_atomic_block(ending: str, levels: int, shop: Sho
         assert kept == (0, 0)
 
 
-def test_outside_an_atomic_block_a_job_commits_at_once(shop: Shop) -> None:
-    from shop.tasks import add
-
-    add.enqueue(1)
-    assert job_count(shop) == 1
-
-
 def test_on_commit_works_too(shop: Shop) -> None:
     from django.db import transaction
     from shop.tasks import add

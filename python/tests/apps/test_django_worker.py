@@ -18,10 +18,6 @@ from pgbaton import Client, IncompatibleServer
 Shop = psycopg.Connection[Any]
 
 
-class Rollback(Exception):
-    """Raised by a test to leave a block of transaction.atomic."""
-
-
 @pytest.fixture
 def in_test_case(shop: Shop) -> Any:
     """As in Django's TestCase: a block that is rolled back."""

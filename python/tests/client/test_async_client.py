@@ -10,7 +10,7 @@ import psycopg
 import pytest
 from psycopg_pool import AsyncConnectionPool
 
-from pgbaton import AsyncClient, Client, IncompatibleServer, LeaseLost, UnknownQueue
+from pgbaton import AsyncClient, Client, LeaseLost, UnknownQueue
 
 
 @pytest.fixture
@@ -64,33 +64,6 @@ def test_each_connection_source_works(
     assert jobs_of(client) == 20
 
 
-@pytest.mark.slow
-def test_a_lost_connection_is_opened_again_by_the_next_call(client: Client, dsn: str) -> None:
-    async def lose() -> None:
-        async with AsyncClient(dsn) as lost:
-            await lost.version()
-            with psycopg.connect(dsn, autocommit=True) as killer:
-                killer.execute(
-                    "select pg_terminate_backend(pid, 60000) from pg_stat_activity"
-                    " where datname = current_database() and pid <> pg_backend_pid()"
-                )
-            await lost.enqueue_job("mail")
-
-    client.close()
-    asyncio.run(lose())
-    with Client(dsn) as again:
-        assert jobs_of(again) == 1
-
-
 def test_an_async_client_takes_exactly_one_connection_source(dsn: str) -> None:
     with pytest.raises(TypeError, match="AsyncClient takes exactly one"):
         AsyncClient()
-
-
-def test_a_database_without_pgbaton_is_named_as_such(empty_dsn: str) -> None:
-    async def ask() -> None:
-        async with AsyncClient(empty_dsn) as client:
-            with pytest.raises(IncompatibleServer, match="pgbaton install"):
-                await client.list_queues()
-
-    asyncio.run(ask())

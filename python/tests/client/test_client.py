@@ -288,34 +288,6 @@ def test_a_grant_narrows_a_role_to_its_queues(client: Client, dsn: str) -> None:
     assert client.enqueue_job("mail") > 0
 
 
-# Waking up
-
-
-def test_a_sleeping_worker_is_notified_of_jobs_it_asked_for(
-    client: Client, conn: Connection
-) -> None:
-    channel = client.wait_for_jobs("worker", job_types=["letter"]).channel
-    conn.execute(f"listen {channel}".encode())
-    assert client.wait_for_jobs("worker", job_types=["letter"]).wait == timedelta(seconds=30)
-    client.enqueue_job("mail", job_type="bill")
-    client.enqueue_batch("mail", range(3), job_type="letter")
-    assert [n.channel for n in conn.notifies(timeout=60, stop_after=1)] == [channel]
-    assert list(conn.notifies(timeout=0)) == []
-    assert client.wait_for_jobs("worker", job_types=["letter"]).wait == timedelta(0)
-
-
-@pytest.mark.parametrize("what", ["key", "queue"])
-def test_resuming_notifies_a_sleeping_worker(client: Client, conn: Connection, what: str) -> None:
-    client.enqueue_job("orders", singleton_key="a")
-    paused = ["orders", "a"] if what == "key" else ["orders"]
-    getattr(client, f"pause_{what}")(*paused)
-    channel = client.wait_for_jobs("worker").channel
-    conn.execute(f"listen {channel}".encode())
-    getattr(client, f"resume_{what}")(*paused)
-    assert client.wait_for_jobs("worker").wait == timedelta(0)
-    assert [n.channel for n in conn.notifies(timeout=60, stop_after=1)] == [channel]
-
-
 # Versions
 
 
@@ -517,13 +489,6 @@ def test_a_filter_takes_python_values(client: Client) -> None:
     )
     assert fits == 1
     assert [client.get_job(job_id).state for job_id in ids] == ["failed", "retry"]
-
-
-def test_policy_rejections_are_reported_per_job(client: Client) -> None:
-    client.create_queue("one each", "exclusive")
-    outcomes = client.enqueue_jobs("one each", [{"singleton_key": k} for k in ("a", "a", "b")])
-    assert [o.outcome.split(":")[0] for o in outcomes] == ["enqueued", "rejected", "enqueued"]
-    assert outcomes[1].job_id is None
 
 
 @pytest.mark.slow

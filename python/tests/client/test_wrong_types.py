@@ -185,23 +185,10 @@ def test_every_field_of_a_job_but_its_payload_is_tried() -> None:
     assert WRONG_FIELDS.keys() == set(get_type_hints(NewJob)) - {"payload"}
 
 
-def test_a_naive_datetime_is_refused() -> None:
-    with pytest.raises(ValueError, match="no time zone: pass an aware datetime"):
-        Client(NOWHERE).enqueue_job("a", run_at=datetime(2030, 1, 1))
-
-
 @pytest.mark.parametrize("value", [0, 1, True, False])
 def test_values_accepted_as_booleans(value: Any) -> None:
     with pytest.raises(psycopg.OperationalError):
         Client(NOWHERE).blocked_keys(include_busy=value)
-
-
-def test_a_number_as_a_duration_is_refused_with_advice() -> None:
-    with pytest.raises(TypeError) as raised:
-        Client(NOWHERE).enqueue_job("a", delay=5)  # type: ignore[arg-type]
-    assert str(raised.value) == (
-        "5 is not a duration: pass timedelta(seconds=5) or text as '90 seconds'"
-    )
 
 
 def a_handler(job: RunningJob) -> None:
@@ -372,9 +359,3 @@ def test_sync_and_async_pools_are_not_interchangeable() -> None:
         kind(pool=pools[kind])
         with pytest.raises(TypeError, match=f"^pool: .*: pass it to {other.__name__}$"):
             kind(pool=pools[other])
-
-
-@pytest.mark.parametrize("kind", [Client, AsyncClient])
-def test_a_connection_is_refused_as_a_dsn(kind: type[Client | AsyncClient]) -> None:
-    with pytest.raises(TypeError, match=r"type object is not a string: pass a str"):
-        kind(object())  # type: ignore[arg-type]

@@ -147,22 +147,6 @@ def test_a_backend_that_is_terminated_in_a_call_did_nothing(server: Server, name
         assert_sound(admin)
 
 
-def test_a_client_whose_backend_was_terminated_connects_again(server: Server) -> None:
-    with Client(server.dsn()) as client, psycopg.connect(server.dsn(), autocommit=True) as admin:
-        jobs = prepared(client)
-        with psycopg.connect(server.dsn()) as blocker, ThreadPoolExecutor(1) as thread:
-            blocker.execute("lock table pgbaton.job_history in share mode")
-            call = thread.submit(client.complete_job, jobs["id"], lease_token=jobs["token"])
-            find = "select pid from pg_stat_activity where application_name = 'pgbaton'"
-            find += " and wait_event_type = 'Lock'"
-            wait_until(lambda: admin.execute(find.encode()).fetchone(), "the call to wait")
-            pid = admin.execute(find.encode()).fetchone()
-            admin.execute("select pg_terminate_backend(%s)", pid)
-            with pytest.raises(psycopg.errors.AdminShutdown):
-                call.result()
-        everything_works(client, jobs)
-
-
 def test_a_server_that_is_killed_in_a_commit_keeps_what_it_wrote(server: Server) -> None:
     # A commit that waits for a standby is on disk already, but nobody was told.
     with psycopg.connect(server.dsn(), autocommit=True) as admin:

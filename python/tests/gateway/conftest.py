@@ -88,6 +88,11 @@ def queue(client: Client) -> Iterator[str]:
     client.drop_queue(name, force=True)
 
 
+@pytest.fixture
+def path(queue: str) -> str:
+    return f"/{queue}/api/queue"
+
+
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
     """Of one module: while it is open it has an event loop, and other modules run their own."""

@@ -24,11 +24,6 @@ from pgbaton.http._server import listening
 pytestmark = pytest.mark.slow
 
 
-@pytest.fixture
-def path(queue: str) -> str:
-    return f"/{queue}/api/queue"
-
-
 @pytest.mark.parametrize("given", [None, "Bearer", "Bearer wrong", "Basic shop", "shop"])
 def test_without_a_known_token_nothing_is_answered(
     guarded: Served, path: str, given: str | None

@@ -11,11 +11,6 @@ from serving import Served
 from pgbaton import Client
 
 
-@pytest.fixture
-def path(queue: str) -> str:
-    return f"/{queue}/api/queue"
-
-
 @pytest.mark.parametrize(
     "body",
     [

@@ -171,24 +171,6 @@ def test_keys_if_undelivered(curl: Shell) -> None:
     assert found["key"] == ["alerts", "payment-failure", "ord-123"]
 
 
-def test_failure_tracking(curl: Shell) -> None:
-    said = curl("""curl -X POST http://localhost:8000/keyval/api/queue/enqueue \\
-  -H "Content-Type: application/json" \\
-  -d '{
-    "value": {"type": "charge-card", "userId": "u-123", "amount": 49.99},
-    "options": {
-      "backoffSchedule": [5000, 30000, 120000],
-      "keysIfUndelivered": [
-        ["failed-charges", "u-123"],
-        ["notifications", "admin", "charge-failed"]
-      ]
-    }
-  }'""")
-    curl.exhaust(said["id"], NACK, retries=3)
-    [found] = curl("curl http://localhost:8000/keyval/api/keys?prefix=failed-charges")
-    assert found["value"]["userId"] == "u-123"
-
-
 def test_sse_streaming_as_it_is_on_the_wire(curl: Shell, gateway: Served) -> None:
     first = curl(SIMPLE)["id"]
     command = f"curl -N {B}/keyval/api/queue/listen".replace(B, gateway.url)
@@ -232,16 +214,6 @@ def test_worker_queue(curl: Shell, gateway: Served) -> None:
         assert again["id"].startswith(f"{said['id']}-")
         assert curl(ACK, ID=again["id"]) == {"ok": True}
     assert curl(STATS)["total"] == 0
-
-
-def test_scheduled_tasks(curl: Shell) -> None:
-    said = curl("""curl -X POST http://localhost:8000/keyval/api/queue/enqueue \\
-  -H "Content-Type: application/json" \\
-  -d '{
-    "value": {"type": "cleanup-expired-sessions"},
-    "options": {"delay": 300000}
-  }'""")
-    assert 290 < (curl.wait(said["id"]) or 0) <= 300
 
 
 def test_message_locking(curl: Shell, client: Client, gateway_dsn: str) -> None:

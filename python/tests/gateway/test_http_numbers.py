@@ -14,11 +14,6 @@ from pgbaton import Client
 
 
 @pytest.fixture
-def path(queue: str) -> str:
-    return f"/{queue}/api/queue"
-
-
-@pytest.fixture
 def raw(gateway_dsn: str) -> Any:
     """SQL with jsonb as text."""
     with psycopg.connect(gateway_dsn, autocommit=True) as conn:

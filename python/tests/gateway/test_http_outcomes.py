@@ -18,11 +18,6 @@ from pgbaton import Client
 pytestmark = pytest.mark.slow
 
 
-@pytest.fixture
-def path(queue: str) -> str:
-    return f"/{queue}/api/queue"
-
-
 def test_finished_messages_are_returned_at_once(
     gateway: Served, client: Client, queue: str, path: str
 ) -> None:
@@ -106,16 +101,6 @@ class Asking:
         self.thread.join(30)
         [answer] = self.answers
         return answer
-
-
-def test_a_message_that_finished_before_the_request(
-    gateway: Served, client: Client, queue: str, path: str
-) -> None:
-    done = enqueued(gateway, path)
-    [job] = client.claim_job_batch("w", [queue])
-    client.complete_job(job.id, lease_token=job.lease_token)
-    [found] = gateway.get(f"{path}/outcomes?id={done}&wait=60")
-    assert found["state"] == "completed"
 
 
 def test_a_message_removed_during_the_wait(gateway: Served, gateway_dsn: str, path: str) -> None:

@@ -32,11 +32,6 @@ NONE = dict.fromkeys(
 )
 
 
-@pytest.fixture
-def path(queue: str) -> str:
-    return f"/{queue}/api/queue"
-
-
 def put(gateway: Served, path: str, **options: Any) -> str:
     return str(gateway.post(f"{path}/enqueue", {"value": 1, "options": options})["id"])
 

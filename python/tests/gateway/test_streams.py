@@ -17,11 +17,6 @@ from serving import QUICK, Served, database, messages, serving, until
 from pgbaton import Client, JobState
 
 
-@pytest.fixture
-def path(queue: str) -> str:
-    return f"/{queue}/api/queue"
-
-
 def states(client: Client, ids: list[int]) -> list[JobState]:
     return [client.get_job(job_id).state for job_id in ids]
 

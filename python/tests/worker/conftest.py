@@ -12,7 +12,7 @@ import pytest
 from invariants import empty, empty_public
 from polling import poll
 
-from pgbaton import Client
+from pgbaton import Client, Worker
 
 END_OTHERS = """
     select pg_terminate_backend(pid) from pg_stat_activity
@@ -79,3 +79,8 @@ def own_generator_for_span_ids(monkeypatch):
     """A test's tracer provider outlives it, and would draw its ids from the global generator."""
     if ids := sys.modules.get("opentelemetry.sdk.trace.id_generator"):
         monkeypatch.setattr(ids, "random", SystemRandom())
+
+
+@pytest.fixture
+def worker(dsn: str, client: Client) -> Worker:
+    return Worker(dsn, shutdown_timeout=timedelta(0))

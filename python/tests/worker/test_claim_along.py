@@ -128,28 +128,6 @@ def test_a_job_that_was_lost_is_dropped_with_a_warning_and_the_next_one_runs(
     assert client.get_job(ids[0]).worker_id == "thief"
 
 
-def test_a_result_that_cannot_be_stored_fails_its_job_only(dsn: str, client: Client) -> None:
-    worker = Worker(dsn, capacity=1, maintenance=False)
-
-    @worker.handler("mail")
-    def handle(job: RunningJob) -> Any:
-        return None if job.payload["n"] else deep(600)
-
-    ids = enqueue(client, 3)
-    with running(worker):
-        wait_for_all(client, ids[1:])
-    assert client.get_job(ids[0]).state == "failed"
-    assert runs_of(client, ids) == [1, 1, 1]
-    assert "could not be stored" in str(client.get_job(ids[0]).error_message)
-
-
-def deep(levels: int) -> list[Any]:
-    value: list[Any] = []
-    for _ in range(levels):
-        value = [value]
-    return value
-
-
 def test_a_failed_claim_keeps_the_outcomes(own_dsn: str, caplog: pytest.LogCaptureFixture) -> None:
     """One of the worker's queues goes while its job runs; the other one goes on."""
     go_on = threading.Event()

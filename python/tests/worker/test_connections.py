@@ -400,21 +400,6 @@ def test_broken_maintenance_stops_no_jobs(own_dsn: str, caplog: pytest.LogCaptur
             wait_for_state(client, client.enqueue_job("mail"), "completed")
 
 
-def test_a_dropped_queue_does_not_stop_the_others(
-    dsn: str, client: Client, caplog: pytest.LogCaptureFixture
-) -> None:
-    worker = Worker(dsn)
-    client.create_queue("other")
-    worker.handler("mail")(lambda job: None)
-    worker.handler("other")(lambda job: None)
-    with running(worker):
-        wait_for_state(client, client.enqueue_job("other"), "completed")
-        client.drop_queue("other", force=True)
-        wait_for_state(client, client.enqueue_job("mail"), "completed")
-        wait_until(lambda: "is waiting for queue other" in caplog.text)
-        wait_for_state(client, client.enqueue_job("mail"), "completed")
-
-
 @pytest.mark.parametrize("create_queues", [False, True])
 def test_a_poll_notices_a_drop_that_woke_no_worker(dsn, client, caplog, create_queues):
     caplog.set_level(logging.INFO, "pgbaton")

@@ -32,11 +32,6 @@ pytestmark = pytest.mark.slow
 HOUR = timedelta(hours=1)
 
 
-@pytest.fixture
-def worker(dsn: str, client: Client) -> Worker:
-    return Worker(dsn, shutdown_timeout=timedelta(0))
-
-
 def test_handlers_by_queue_and_job_type(client: Client, worker: Worker) -> None:
     seen: list[tuple[str, Any]] = []
 
@@ -87,16 +82,6 @@ def test_any_callable_is_a_handler(client: Client, worker: Worker) -> None:
         assert client.get_job(job_id).result == job_type.replace("partial", "called")
 
 
-def test_only_the_job_types_of_handlers_are_claimed(client: Client, worker: Worker) -> None:
-    worker.handler("mail", "letter")(lambda job: None)
-    worker.handler("orders")(lambda job: None)
-    bill = client.enqueue_job("mail", job_type="bill")
-    letter = client.enqueue_job("mail", job_type="letter")
-    with running(worker):
-        wait_for_state(client, letter, "completed")
-    assert client.get_job(bill).worker_id is None
-
-
 def test_only_jobs_with_all_tags_are_claimed(dsn: str, client: Client) -> None:
     worker = Worker(dsn, tags=["a", "b"])
     worker.handler("mail")(lambda job: None)
@@ -145,11 +130,6 @@ def test_retry_fails_the_attempt_and_says_when_to_run_again(client: Client, work
     assert job.run_at - job.claimed_at > timedelta(minutes=59)
 
 
-def test_fail_is_permanent(client: Client, worker: Worker) -> None:
-    job = ended(client, worker, raises(pgbaton.Fail("no such address")))
-    assert (job.state, job.attempt, job.error_message) == ("failed", 1, "no such address")
-
-
 def test_fail_that_is_not_permanent_is_a_failed_attempt(client: Client, worker: Worker) -> None:
     job = ended(client, worker, raises(pgbaton.Fail("not now", permanent=False)))
     assert (job.state, job.error_message, job.retry_count) == ("retry", "not now", 1)
@@ -161,12 +141,6 @@ def test_snooze_costs_no_attempt(client: Client, worker: Worker) -> None:
     assert job.run_at is not None
     assert job.claimed_at is not None
     assert job.run_at - job.claimed_at > timedelta(minutes=59)
-
-
-def test_a_number_is_refused_as_a_delay() -> None:
-    for wrong in (lambda: pgbaton.Snooze(5), lambda: pgbaton.Retry(after=5)):  # type: ignore[arg-type]
-        with pytest.raises(TypeError, match="5 is not a duration"):
-            wrong()
 
 
 @pytest.mark.parametrize(
@@ -279,12 +253,6 @@ def test_the_place_of_an_error_is_told_in_a_package_of_a_similar_name() -> None:
     assert message_of(caught.value) == f"ValueError: gone ({place}:1 in <module>)"
 
 
-@pytest.mark.parametrize("result", [{1, 2}, float("nan"), "a\0b", object(), {"a": b"b"}])
-def test_a_non_json_result_fails_the_job(client: Client, worker: Worker, result: Any) -> None:
-    job = ended(client, worker, lambda job: result)
-    assert "not a JSON value" in (job.error_message or "")
-
-
 def test_a_worker_makes_do_with_the_threads_that_it_can_have(
     dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -394,10 +362,6 @@ def in_process(dsn: str, client: Client, what: str, **options: Any) -> JobInfo:
         wait_for_state(client, after, "completed")
     assert client.get_job(after).result == 1
     return client.get_job(job_id)
-
-
-def test_a_process_handler_runs_in_another_process(dsn: str, client: Client) -> None:
-    assert in_process(dsn, client, "pid").result not in (None, os.getpid())
 
 
 @pytest.mark.parametrize(

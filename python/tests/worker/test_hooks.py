@@ -25,11 +25,6 @@ KINDS = ["async", "thread", "process"]
 context = contextvars.ContextVar("context", default="nothing")
 
 
-@pytest.fixture
-def worker(dsn: str, client: Client) -> Worker:
-    return Worker(dsn, shutdown_timeout=timedelta(0))
-
-
 def handle(worker: Worker, kind: str, function: Callable[[RunningJob], Any]) -> None:
     """As a handler of that kind; one in a process does what the payload says."""
     if kind == "process":

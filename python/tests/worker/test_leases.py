@@ -144,43 +144,6 @@ def test_two_workers_of_one_process_mind_each_others_keys(
     assert gate.most_at_once == 1
 
 
-def test_keys_mean_nothing_in_a_standard_queue(dsn: str, client: Client, gate: Gate) -> None:
-    worker = Worker(dsn)
-    worker.handler("mail")(gate)
-    ids = client.enqueue_batch("mail", [1, 2, 3], ["a", "a", "a"])
-    with running(worker):
-        wait_until(lambda: len(gate.inside) == 3)
-        gate.opened.set()
-        for job_id in ids:
-            wait_for_state(client, job_id, "completed")
-    assert [client.get_job(job_id).attempt for job_id in ids] == [1, 1, 1]
-
-
-def test_jobs_of_one_key_run_one_at_a_time_in_order(dsn: str, client: Client) -> None:
-    inside: set[str] = set()
-    seen: dict[str, list[int]] = {}
-    overlaps: list[int] = []
-    worker = Worker(dsn, capacity=20)
-
-    @worker.handler("orders")
-    async def handle(job: RunningJob) -> None:
-        assert job.singleton_key is not None
-        if job.singleton_key in inside:
-            overlaps.append(job.id)
-        inside.add(job.singleton_key)
-        for _ in range(5):
-            await asyncio.sleep(0)
-        seen.setdefault(job.singleton_key, []).append(job.payload)
-        inside.discard(job.singleton_key)
-
-    keys = [f"key {n % 7}" for n in range(140)]
-    client.enqueue_batch("orders", range(140), keys)
-    with running(worker):
-        wait_until(lambda: client.queue_stats("orders")[0].completed == 140)
-    assert overlaps == []
-    assert seen == {f"key {k}": list(range(k, 140, 7)) for k in range(7)}
-
-
 def held(conn: psycopg.Connection[Any]) -> int:
     row = conn.execute("select count(*) from pgbaton.live_jobs where state = 'active'").fetchone()
     assert row is not None

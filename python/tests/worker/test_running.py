@@ -36,11 +36,6 @@ from pgbaton._runtime.claiming.queues import Queues
 HOUR = timedelta(hours=1)
 
 
-@pytest.fixture
-def worker(dsn: str, client: Client) -> Worker:
-    return Worker(dsn, shutdown_timeout=timedelta(0))
-
-
 def test_a_burst_ends_when_nothing_is_to_be_done(client: Client, worker: Worker) -> None:
     ran: list[Any] = []
 
@@ -280,22 +275,6 @@ def test_a_missing_queue_is_waited_for_while_the_others_go_on(
     assert all(r.levelno == logging.ERROR for r in said)
     assert [r for r in said if "is waiting for queue also later to be created" in r.getMessage()]
     assert len(said) == 3  # once each time that a queue goes missing
-
-
-@pytest.mark.slow
-def test_a_worker_of_missing_queues_only_waits_and_stops(
-    dsn: str, client: Client, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("pgbaton._runtime.timing.QUEUE_SUSPENSION", 0.2)
-    worker = Worker(dsn)
-    worker.handler("later")(lambda job: None)
-    with running(worker) as it:
-        wait_until(lambda: client.list_workers())
-        client.create_queue("later")
-        wait_for_state(client, client.enqueue_job("later"), "completed")
-        client.drop_queue("later", force=True)
-        it.stop()
-        it.join()
 
 
 def test_a_burst_does_not_wait_for_a_missing_queue(

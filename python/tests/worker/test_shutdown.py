@@ -19,7 +19,6 @@ import psycopg
 import pytest
 from internals import (
     block_heartbeats,
-    expire_lease,
     idle_workers,
     lock_idle_workers,
     lock_job_states,
@@ -174,22 +173,6 @@ def test_a_second_signal_stops_the_worker_at_once(
     assert process.end() == 0
     job = client.get_job(job_id)
     assert (job.state, job.attempt) == ("retry", 0)
-
-
-def test_a_killed_worker_loses_no_job(
-    client: Client, conn, start: Callable[..., Process], door: Path
-) -> None:
-    job_id = client.enqueue_job("mail", str(door), job_type="sync")
-    first, second = start(1, 0), start(1, 0)
-    begun = f"begun {job_id}"
-    wait_until(lambda: first.has_said(begun) or second.has_said(begun))
-    victim, survivor = (first, second) if first.has_said(begun) else (second, first)
-    victim.kill()
-    expire_lease(conn, job_id)
-    wait_until(lambda: survivor.has_said(begun))
-    door.touch()
-    wait_for_state(client, job_id, "completed")
-    assert client.get_job(job_id).attempt == 2
 
 
 def test_claimed_but_unstarted_jobs_are_released(

@@ -52,11 +52,6 @@ ORDER = Order(
 )
 
 
-@pytest.fixture
-def worker(dsn: str, client: Client) -> Worker:
-    return Worker(dsn, shutdown_timeout=timedelta(0))
-
-
 def run(client: Client, worker: Worker, job_id: int, state: str = "completed") -> JobInfo:
     with running(worker):
         wait_for_state(client, job_id, state)
