@@ -1,4 +1,5 @@
 -- The columns of list_tenants(with_failures => true) that count jobs in trouble. The parameters are as in list_tenants.
+-- Reads what that call reads.
 -- Raises PB001, PB009, 22004 or 22023.
 create or replace function pgbaton.list_tenant_failures(
     queue text, after text default null, max_rows integer default 100, tenant text default null

@@ -562,7 +562,7 @@ class MonitorCalls(Caller):
     ) -> list[ListedTenantFailures]:
         """The columns of list_tenants(with_failures=True) that count jobs in trouble.
 
-        The parameters are as in list_tenants.
+        The parameters are as in list_tenants. Reads what that call reads.
 
         Raises UnknownQueue, NotPermitted, psycopg.errors.NullValueNotAllowed or
         psycopg.errors.InvalidParameterValue.
