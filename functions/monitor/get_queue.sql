@@ -23,7 +23,7 @@ begin
     -- While no role is restricted, all actions are allowed, and only the privileges tell a monitor from a producer.
     return pgbaton._queue_info(
         v_queue, v_actions && '{monitor,operate}'
-        and has_function_privilege(pgbaton._actor(), 'pgbaton.live_stats(text, integer)', 'execute')
+        and has_function_privilege(pgbaton._actor(), 'pgbaton.live_stats(text, integer, boolean)', 'execute')
     );
 end;
 $$;

@@ -1,12 +1,14 @@
 -- One row for each queue (or the named one), ordered by name: live jobs by state, the age of the next job and, for FIFO
 -- queues, the number of blocked keys, the longest block and the highest retry count. Reads only live jobs, so unlike
 -- queue_stats its cost does not grow with history. The age and ready_wait leave out jobs under a timed pause.
--- For ready_wait, it reads the first job of up to 1,000 lanes of each queue.
+-- with_wait: also find ready_wait, which reads the first job of up to 1,000 lanes of each queue.
 -- most: caps each count in each queue, and the rows read for it, at 1 to 1,000,000; null counts all. A count that
 -- reaches the cap is a lower bound. So are pending, retrying and recovered if their sum reaches it, and blocked_keys if
 -- dlq or retrying does. max_retry_count covers only the jobs that were read. Leased jobs are always counted in full.
 -- Raises PB001 or 22023.
-create or replace function pgbaton.live_stats(queue text default null, most integer default null)
+create or replace function pgbaton.live_stats(
+    queue text default null, most integer default null, with_wait boolean default false
+)
 returns setof pgbaton.live_stat
 language plpgsql stable security definer
 set search_path = pg_catalog, pg_temp
@@ -20,9 +22,9 @@ declare
 begin
     if most is not null then
         perform pgbaton._check_max_rows('most', most, 1000000);
-        return query
-        select w.* from pgbaton._live_stats_up_to(v_queue_ids, most, '{}') as l
-        cross join lateral pgbaton._with_ready_wait(l) as w;
+        for v_stat in select l.* from pgbaton._live_stats_up_to(v_queue_ids, most, '{}') as l loop
+            return next case when with_wait then pgbaton._with_ready_wait(v_stat) else v_stat end;
+        end loop;
         return;
     end if;
     v_paused_ids := pgbaton._paused_lanes(v_now);
@@ -71,7 +73,7 @@ begin
         group by q.id
         order by q.name
     loop
-        return next pgbaton._with_ready_wait(v_stat);
+        return next case when with_wait then pgbaton._with_ready_wait(v_stat) else v_stat end;
     end loop;
 end;
 $$;

@@ -16,7 +16,7 @@ begin
         coalesce(h.completed, 0),
         l.pending + l.scheduled + l.waiting + l.processing + l.retrying + l.recovered + l.dlq,
         l.oldest_ready_age, l.ready_wait
-    from pgbaton.live_stats(queue) as l
+    from pgbaton.live_stats(queue, with_wait => true) as l
     inner join pgbaton.queue as q on q.name = l.queue
     left join (
         select e.queue_id, sum(e.hi - e.lo + 1)::bigint as completed

@@ -212,7 +212,7 @@ class Collector(BaseCollector):
         client = self._client
         keys = client.list_keys(max_rows=self._keys) if self._keys else []
         runnable = client.runnable_jobs(most=MOST_RUNNABLE)
-        live = client.live_stats()
+        live = client.live_stats(with_wait=True)
         queues = {row.queue for row in live}
         job_types = self._job_types.read(client, queues)
         checks, alarms = self._alarms.read(client, queues)

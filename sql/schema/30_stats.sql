@@ -192,9 +192,9 @@ oldest_ready_age: the age of the next claimable job; null if there is none.
 blocked_keys: keys of a FIFO queue that are held by a job that has failed or awaits a retry.
 longest_block: the time since the last attempt of such a job; null if there is none.
 max_retry_count: the most retries of such a job.
-ready_wait: how long the next job has been claimable, in the lane where that is longest; null if none is. Delays,
-earlier attempts, snoozes, and waits for a key or a parent do not count, but time under a limit or in a paused queue
-does. A wait for a key counts once retention has removed the job before it.
+ready_wait: how long the next job has been claimable, in the lane where that is longest; null if none is, or without
+with_wait. Delays, earlier attempts, snoozes, and waits for a key or a parent do not count, but time under a limit or in
+a paused queue does. A wait for a key counts once retention has removed the job before it.
 May be null: oldest_ready_age, longest_block, ready_wait.';
 
 create type pgbaton.job_total as (

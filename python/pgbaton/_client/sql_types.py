@@ -401,7 +401,7 @@ ARGUMENTS: dict[str, dict[str, str]] = {
     "wait_causes": {"job_id": "bigint"},
     "why_not_running": {"job_id": "bigint"},
     "alarms": {},
-    "estimate_live_stats": {"queue": "text"},
+    "estimate_live_stats": {"queue": "text", "with_wait": "boolean"},
     "failure_causes": {"queue": "text", "max_jobs": "integer", "state": "text"},
     "find_jobs": {
         "filter": "jsonb",
@@ -444,7 +444,7 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "with_failures": "boolean",
     },
     "list_workers": {"queue": "text"},
-    "live_stats": {"queue": "text", "most": "integer"},
+    "live_stats": {"queue": "text", "most": "integer", "with_wait": "boolean"},
     "payload_changes": {"job_id": "bigint"},
     "queue_history": {"queue": "text", "period": "interval", "step": "interval"},
     "queue_stats": {"queue": "text"},

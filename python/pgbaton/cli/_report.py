@@ -147,7 +147,7 @@ def _dead(client: Client) -> str:
 
 
 def _queues(client: Client) -> str:
-    busy = [queue for queue in client.live_stats() if is_busy(queue)]
+    busy = [queue for queue in client.live_stats(with_wait=True) if is_busy(queue)]
     table = _table(
         [
             "queue", "ready", "running", "failed", "waiting", "retrying", "scheduled",

@@ -119,7 +119,9 @@ class Screen:
     def _query(self) -> None:
         selected = self._selected()
         # Idle ones come last, where a small terminal cuts them off.
-        self._queues = sorted(self._client.live_stats(), key=lambda q: (not is_busy(q), q.queue))
+        self._queues = sorted(
+            self._client.live_stats(with_wait=True), key=lambda q: (not is_busy(q), q.queue)
+        )
         self._workers = [w for w in self._client.list_workers() if is_alive(w)]
         is_working = self._is_for_people and any(w.running_jobs for w in self._workers)
         self._slots = busy_slots(self._client) if is_working else []

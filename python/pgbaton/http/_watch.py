@@ -168,10 +168,12 @@ def event(name: str, content: dict[str, Any]) -> bytes:
     return f"event: {name}\ndata: {write(for_browser(content))}\n\n".encode()
 
 
-async def chart_data(client: AsyncClient, max_age: timedelta, clock: Clock) -> dict[str, Any]:
+async def chart_data(
+    client: AsyncClient, max_age: timedelta, clock: Clock, with_wait: bool = False
+) -> dict[str, Any]:
     """The data behind the charts."""
     return {
-        "queues": await rows_or_error(client.estimate_live_stats()),
+        "queues": await rows_or_error(client.estimate_live_stats(with_wait=with_wait)),
         "totals": await rows_or_error(client.job_totals(max_age=max_age)),
         "at": await time_or_none(clock),
     }
@@ -188,7 +190,7 @@ async def snapshot(
     client: AsyncClient, every: float, with_limits: bool, clock: Clock
 ) -> dict[str, Any]:
     """One snapshot of the live data. A part that the caller may not read holds the error."""
-    data = await chart_data(client, timedelta(seconds=2 * every), clock)
+    data = await chart_data(client, timedelta(seconds=2 * every), clock, with_wait=True)
     return data | {
         "limits": await rows_or_error(client.list_queues(only_limited=True)) if with_limits else {},
         "workers": await rows_or_error(client.list_workers()),

@@ -794,10 +794,10 @@ class LiveStat:
     max_retry_count: int
     """the most retries of such a job."""
     ready_wait: timedelta | None
-    """how long the next job has been claimable, in the lane where that is longest; None if none is.
-    Delays, earlier attempts, snoozes, and waits for a key or a parent do not count, but time
-    under a limit or in a paused queue does. A wait for a key counts once retention has removed
-    the job before it.
+    """how long the next job has been claimable, in the lane where that is longest; None if none is,
+    or without with_wait. Delays, earlier attempts, snoozes, and waits for a key or a parent do
+    not count, but time under a limit or in a paused queue does. A wait for a key counts once
+    retention has removed the job before it.
     """
 
 

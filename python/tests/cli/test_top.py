@@ -99,7 +99,7 @@ def test_a_successful_refresh_clears_the_last_error(
     client: Client, screen: Screen, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as lost:
-        lost.setattr(client, "live_stats", lambda: client.get_job(-1))
+        lost.setattr(client, "live_stats", lambda **_: client.get_job(-1))
         screen.refresh()
         assert "job -1 does not exist" in frame(screen)
     screen.refresh()

@@ -254,7 +254,7 @@ def test_a_role_without_read_access_is_not_polled_again() -> None:
         async def sample_queues(self) -> int:
             raise psycopg.errors.lookup("42501")("not yours")
 
-        async def estimate_live_stats(self) -> list[object]:
+        async def estimate_live_stats(self, with_wait: bool) -> list[object]:
             self.asked += 1
             raise psycopg.errors.lookup("42501")("not yours")
 

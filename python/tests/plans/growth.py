@@ -202,7 +202,7 @@ MONITORING = [
     "wait_causes(<last_job>)",
     "list_workers()",
     "list_queues(only_limited => true)",
-    "live_stats()",
+    "live_stats(with_wait => true)",
     "estimate_live_stats()",
     "queue_stats()",
     "queue_progress(<queues>)",

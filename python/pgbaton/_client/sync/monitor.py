@@ -77,24 +77,32 @@ class MonitorCalls(Caller):
         """
         return self._rows(Alarm, "alarms", {})
 
-    def estimate_live_stats(self, queue: str | None = None) -> list[LiveStat]:
+    def estimate_live_stats(
+        self, queue: str | None = None, with_wait: bool | None = None
+    ) -> list[LiveStat]:
         """live_stats at a bounded cost.
 
         Counts below 10,000 are those of live_stats(most=10000); larger ones are estimated from a
         sample of about 500 pages, and are at least 10,000. Reads up to 10,000 rows for each
         count.
 
+        The other parameters are as in live_stats.
+
         Raises UnknownQueue or NotPermitted.
 
         Args:
             queue (str): only this queue; None for all.
+            with_wait (bool): also find ready_wait, which reads the first job of up to 1,000
+                lanes of each queue. Default false.
 
         Returns:
             list[LiveStat]: with the fields queue, policy, is_paused, pending, scheduled,
                 waiting, processing, retrying, recovered, dlq, oldest_ready_age, blocked_keys,
                 longest_block, max_retry_count, ready_wait.
         """
-        return self._rows(LiveStat, "estimate_live_stats", {}, queue=text(queue))
+        return self._rows(
+            LiveStat, "estimate_live_stats", {}, queue=text(queue), with_wait=boolean(with_wait)
+        )
 
     def failure_causes(
         self, queue: str | None = None, max_jobs: int | None = None, state: str | None = None
@@ -668,15 +676,15 @@ class MonitorCalls(Caller):
         """
         return self._rows(WorkerInfo, "list_workers", {}, queue=text(queue))
 
-    def live_stats(self, queue: str | None = None, most: int | None = None) -> list[LiveStat]:
+    def live_stats(
+        self, queue: str | None = None, most: int | None = None, with_wait: bool | None = None
+    ) -> list[LiveStat]:
         """One row for each queue (or the named one), ordered by name: live jobs by state, the age
         of the next job and, for FIFO queues, the number of blocked keys, the longest block and
         the highest retry count.
 
         Reads only live jobs, so unlike queue_stats its cost does not grow with history. The age
         and ready_wait leave out jobs under a timed pause.
-
-        For ready_wait, it reads the first job of up to 1,000 lanes of each queue.
 
         Raises UnknownQueue or psycopg.errors.InvalidParameterValue.
 
@@ -687,13 +695,22 @@ class MonitorCalls(Caller):
                 pending, retrying and recovered if their sum reaches it, and blocked_keys if dlq
                 or retrying does. max_retry_count covers only the jobs that were read. Leased
                 jobs are always counted in full.
+            with_wait (bool): also find ready_wait, which reads the first job of up to 1,000
+                lanes of each queue. Default false.
 
         Returns:
             list[LiveStat]: with the fields queue, policy, is_paused, pending, scheduled,
                 waiting, processing, retrying, recovered, dlq, oldest_ready_age, blocked_keys,
                 longest_block, max_retry_count, ready_wait.
         """
-        return self._rows(LiveStat, "live_stats", {}, queue=text(queue), most=integer(most))
+        return self._rows(
+            LiveStat,
+            "live_stats",
+            {},
+            queue=text(queue),
+            most=integer(most),
+            with_wait=boolean(with_wait),
+        )
 
     def payload_changes(self, job_id: int) -> list[PayloadChange]:
         """The corrections of a job by retry_with_payload, oldest first, so the first old_payload is
