@@ -39,7 +39,7 @@ OWNERS = """
     union select typowner::regrole::text from pg_type where typnamespace = 'pgbaton'::regnamespace
 """
 TRIGGER_FUNCTIONS = {"enqueue_inbox_rows", "note_enqueue_counts"}
-REMOVED = {"spark_gc"}
+REMOVED = {"fifo_stats", "requires_key", "spark_gc"}
 MOVED = {"subscribe", "unsubscribe"}  # from producers to operators
 
 
