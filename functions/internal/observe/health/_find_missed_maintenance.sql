@@ -58,7 +58,7 @@ begin
     if v_failing.steps > 0 then
         return next pgbaton._finding(
             'maintenance', null, v_failing.since, format('Failing steps of maintenance: %s', v_failing.steps),
-            detail => format('They are %s. The other steps succeeded.', v_failing.names), action => 'run_maintenance',
+            detail => format('They are: %s. The other steps succeeded.', v_failing.names), action => 'run_maintenance',
             is_alert => v_failing.since < at - interval '1 hour'
         );
     end if;
