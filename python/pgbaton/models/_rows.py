@@ -285,8 +285,8 @@ class Finding:
 
     kind: str
     severity: str
-    """critical if work has stopped or is being lost, warning if it needs a look, and otherwise
-    info. For the kind check, it is the status of that check.
+    """critical for an alert, and for what stops the work of a queue that has one; warning if it
+    needs a look; and otherwise info. For the kind check, it is the status of that check.
     """
     is_alert: bool
     """someone should be told now. It depends only on the harm, and is False once that is over."""

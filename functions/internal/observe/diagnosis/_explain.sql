@@ -1,6 +1,7 @@
 -- These findings in the order of their rank, each with its likely cause and the advice that follows from it.
 -- An explanation names a finding by its number. It has no say in kind and is_alert, and can only raise the severity, by
 -- is_urgent. A finding that is no alert is left out if another kind covers it, or an alert says the same of its job.
+-- Nothing is critical until its queue has an alarm, so that there is one verdict.
 create or replace function pgbaton._explain(
     findings pgbaton.finding[], queue_ids integer[], attempts pgbaton.attempt_sample[], at timestamptz
 )
@@ -47,8 +48,16 @@ begin
     left join explanations as e on e.number = f.ordinality
     cross join lateral pgbaton._setting_behind(findings[f.ordinality], at) as s
     cross join lateral (
+        select case when f.is_alert or e.is_urgent then 'critical' else coalesce(f.severity, k.severity) end
+    ) as u (urgency)
+    cross join lateral (
         select
-            case when e.is_urgent then 'critical' else coalesce(f.severity, k.severity) end,
+            case
+                when u.urgency = 'critical' and not exists (
+                    select from unnest(findings) as o where o.is_alert and o.queue is not distinct from f.queue
+                ) then 'warning'
+                else u.urgency
+            end,
             case when e.action is null then f.arguments else e.arguments end
     ) as r (severity, arguments)
     where f.is_alert or not exists (
@@ -59,7 +68,7 @@ begin
         )
     )
     order by
-        array_position('{critical,warning,info}', r.severity), k.rank, not f.is_alert,
+        array_position('{critical,warning,info}', r.severity), u.urgency <> 'critical', k.rank, not f.is_alert,
         coalesce(e.cause, f.cause, s.change, s.value) is null, coalesce(f.since, s.changed_at) desc, f.queue;
 end;
 $$;

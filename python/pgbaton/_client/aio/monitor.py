@@ -149,8 +149,9 @@ class MonitorCalls(Caller):
         It covers health() and the retries, and reads what they read, a sample of the last two
         weeks' attempts and the latest changes. docs/monitoring.md lists the kinds.
 
-        severity: critical if work has stopped or is being lost, warning if it needs a look, and
-        otherwise info. For the kind check, it is the status of that check.
+        severity: critical for an alert, and for what stops the work of a queue that has one;
+        warning if it needs a look; and otherwise info. For the kind check, it is the status of
+        that check.
 
         is_alert: someone should be told now. It depends only on the harm, and is False once that
         is over.

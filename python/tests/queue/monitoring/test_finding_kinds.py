@@ -264,14 +264,15 @@ def harms(conn):
 
 
 def is_alert(conn, kind):
-    """None if there is no such finding. The alarms and the checks must agree."""
+    """None if there is no such finding. The alarms, checks and severities must agree."""
     [(found,)] = conn.execute("select bool_or(is_alert) from findings() where kind = %s", [kind])
     alarms = conn.execute("select distinct harm from alarms() where kind = %s", [kind]).fetchall()
     assert alarms == ([(harms(conn)[kind],)] if found else [])
-    [(is_bad, has_alarm)] = conn.execute(
-        "select bool_or(status = 'bad'), exists (select from alarms()) from health()"
+    [(is_bad, is_critical, has_alarm)] = conn.execute(
+        "select bool_or(status = 'bad'), 'critical' in (select severity from findings()),"
+        " exists (select from alarms()) from health()"
     )
-    assert is_bad == has_alarm
+    assert is_bad == is_critical == has_alarm
     return found
 
 
