@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-SOURCE = ROOT / "functions/internal/observe/diagnosis/_finding_kinds.sql"
+SOURCE = ROOT / "functions/internal/observe/findings/_finding_kinds.sql"
 PAGE = ROOT / "docs/monitoring.md"
 HEAD = "| Kind | Alarm | Meaning |\n|---|---|---|\n"
 TEXT = r"'(?:[^']|'')*'"

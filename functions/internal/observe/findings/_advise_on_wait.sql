@@ -6,7 +6,7 @@ language plpgsql volatile
 as $$
 declare
     v_hold constant text := finding.subject ->> 'hold';
-    v_job_id constant bigint := finding.subject ->> 'job_id';
+    v_job_id constant bigint := (finding.subject ->> 'job_id')::bigint;
     v_key constant text := (pgbaton._live_span(v_job_id)).held_key;
     v_cause record;
 begin
