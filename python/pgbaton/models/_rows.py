@@ -285,7 +285,7 @@ class Finding:
 
     kind: str
     severity: str
-    """critical for an alert, and for what stops the work of a queue that has one; warning if it
+    """critical for an alert and, while there is one, for whatever else stops work; warning if it
     needs a look; and otherwise info. For the kind check, it is the status of that check.
     """
     is_alert: bool

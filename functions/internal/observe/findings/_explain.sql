@@ -1,7 +1,8 @@
 -- These findings in the order of their rank, each with its likely cause and the advice that follows from it.
 -- An explanation names a finding by its number. It has no say in kind and is_alert, and can only raise the severity, by
 -- is_urgent. A finding that is no alert is left out if another kind covers it, or an alert says the same of its job.
--- Nothing is critical until its queue has an alarm, so that there is one verdict.
+-- For one verdict, every alert is critical, and nothing is without one. The cause of an alarm may be no alert itself,
+-- and lie in another queue.
 create or replace function pgbaton._explain(
     findings pgbaton.finding[], queue_ids integer[], attempts pgbaton.attempt_sample[], at timestamptz
 )
@@ -9,6 +10,7 @@ returns setof pgbaton.finding
 language plpgsql volatile
 as $$
 declare
+    v_has_alarm constant boolean := exists (select from unnest(findings) as f where f.is_alert);
     v_number integer;
 begin
     -- Advice costs a look at all workers, so ten waits get it: the first ones of each kind. Backlogs cost most and
@@ -48,14 +50,13 @@ begin
     left join explanations as e on e.number = f.ordinality
     cross join lateral pgbaton._setting_behind(findings[f.ordinality], at) as s
     cross join lateral (
-        select case when f.is_alert or e.is_urgent then 'critical' else coalesce(f.severity, k.severity) end
+        select case when e.is_urgent then 'critical' else coalesce(f.severity, k.severity) end
     ) as u (urgency)
     cross join lateral (
         select
             case
-                when u.urgency = 'critical' and not exists (
-                    select from unnest(findings) as o where o.is_alert and o.queue is not distinct from f.queue
-                ) then 'warning'
+                when f.is_alert then 'critical'
+                when u.urgency = 'critical' and not v_has_alarm then 'warning'
                 else u.urgency
             end,
             case when e.action is null then f.arguments else e.arguments end

@@ -461,3 +461,15 @@ def test_ten_thousand_blocked_keys_go_on(
     assert len(went_on) == count + 1
     assert db.one("select count(*) from pgbaton.list_dead_jobs('q', 20000)") == count
     sound()
+
+
+def test_the_failures_of_tasks_that_were_renamed_are_cleared(db, clock):
+    db.rows(
+        "insert into pgbaton.upkeep_failure (name, failed_since, failed_at, code, message)"
+        " select n.name, pgbaton._now(), pgbaton._now(), '55P03', 'locked'"
+        " from unnest(%s::text[]) as n (name) returning name",
+        ["retention", 'workers "w"'],
+    )
+    clock.advance("13 minutes")
+    db.one("select pgbaton.run_maintenance()")
+    assert db.rows("select from pgbaton.upkeep_failure") == []
