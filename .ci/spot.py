@@ -23,7 +23,7 @@ SPOT = Path(sys.executable).parent / "pgspot"
 def readable(path: Path) -> str:
     """The same for pgspot, whose parser takes variables of types that it does not know for scalars.
 
-    Nor does it read the arguments of a cursor, or a call or a field after return next.
+    Nor does it read the arguments of a cursor, or an expression after return next.
     """
     text = path.read_text()
     text = re.sub(r"^create or replace ", "create ", text, flags=re.MULTILINE)
@@ -31,7 +31,7 @@ def readable(path: Path) -> str:
     variable = r"^(    v_\w+(?: constant)?) pgbaton\.\w+(?=;| :=)"
     text = re.sub(variable, r"\1 record", text, flags=re.MULTILINE)
     text = re.sub(r"\bopen v_\w+\((.*?)\);", r"perform \1;", text, flags=re.DOTALL)
-    text = re.sub(r"\breturn next (?=\w+\.)", "perform ", text)
+    text = re.sub(r"\breturn next (?=\w+\.|case\b)", "perform ", text)
     if "internal" in path.parts and "set search_path" not in text:
         pinned = r"\1\nset search_path = pg_catalog, pg_temp"
         text = re.sub(r"^(language \w+\b.*)$", pinned, text, count=1, flags=re.MULTILINE)
