@@ -1,6 +1,6 @@
-"""Writes the table of the kinds of findings in docs/monitoring.md; --check only compares.
+"""Writes the tables of findings and checks in docs/monitoring.md; --check only compares.
 
-Its source is the function `_finding_kinds`.
+Their sources are the functions `_finding_kinds` and `_checks_of`.
 """
 
 from __future__ import annotations
@@ -14,9 +14,11 @@ ROOT = Path(__file__).resolve().parents[2]
 SOURCE = ROOT / "functions/internal/observe/findings/_finding_kinds.sql"
 PAGE = ROOT / "docs/monitoring.md"
 HEAD = "| Kind | Alarm | Meaning |\n|---|---|---|\n"
+CHECKS_HEAD = "| Check | Its findings | And as alarms only |\n|---|---|---|\n"
 TEXT = r"'(?:[^']|'')*'"
 VALUE = rf"({TEXT}|null)"
 ROW = re.compile(r"\(" + rf"{VALUE},\s+" * 4 + rf"((?:{TEXT}\s*)+)\)")
+CHECK = re.compile(rf"\(({TEXT}), {VALUE},\s+{VALUE}\)")
 
 
 class Kind(NamedTuple):
@@ -41,11 +43,28 @@ def row(kind: Kind) -> str:
     return f"| `{kind.name}` | {kind.harm or ''} | {kind.meaning} |\n"
 
 
+def check_rows() -> list[str]:
+    """Those that do not simply stand for the kind of their name."""
+    source = SOURCE.with_name("_checks_of.sql").read_text("utf-8")
+    return [
+        f"| {unquoted(name)} | {listed(own) or listed(name)} | {listed(alerts)} |\n"
+        for name, own, alerts in CHECK.findall(source)
+        if listed(own) or listed(alerts)
+    ]
+
+
+def listed(array: str) -> str:
+    return ", ".join(f"`{name}`" for name in re.findall(r"[^{,}]+", unquoted(array)))
+
+
+def with_table(text: str, head: str, rows: list[str]) -> str:
+    return re.sub(re.escape(head) + r"(?:\|.*\n)*", lambda _: head + "".join(rows), text)
+
+
 def page() -> str:
-    """Those that can alert come first."""
-    table = HEAD + "".join(map(row, sorted(kinds(), key=lambda kind: kind.harm is None)))
-    pattern = re.escape(HEAD) + r"(?:\|.*\n)*"
-    return re.sub(pattern, lambda _: table, PAGE.read_text("utf-8"))
+    """The kinds that can alert come first."""
+    rows = [row(kind) for kind in sorted(kinds(), key=lambda kind: kind.harm is None)]
+    return with_table(with_table(PAGE.read_text("utf-8"), HEAD, rows), CHECKS_HEAD, check_rows())
 
 
 def main() -> int:

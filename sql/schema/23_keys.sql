@@ -128,8 +128,8 @@ comment on type pgbaton.listed_key is
 'A key in a list.
 queue_depth: its live jobs; null in the lists of the busiest and the paused keys.
 current_job_id, current_state, current_retry_count: of the job that holds the key.
-blocked_duration: how long that job has blocked the others; null if it does not. In the list of paused keys, only if it
-has failed or awaits a retry.
+blocked_duration: how long that job has held up the others, since its last attempt began or ended; null if it does not.
+A running job counts too, unlike in blocked_keys. Among paused keys, only one that has failed or awaits a retry.
 waiting_count: the jobs behind it. Among the busiest keys, 1,000 or more is an estimate; among the paused, null.
 May be null: queue_depth, current_job_id, current_state, blocked_duration, paused_at, waiting_count.';
 

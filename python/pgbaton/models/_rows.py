@@ -738,8 +738,9 @@ class ListedKey:
     current_retry_count: int
     """of the job that holds the key."""
     blocked_duration: timedelta | None
-    """how long that job has blocked the others; None if it does not. In the list of paused keys,
-    only if it has failed or awaits a retry.
+    """how long that job has held up the others, since its last attempt began or ended; None if it
+    does not. A running job counts too, unlike in blocked_keys. Among paused keys, only one that
+    has failed or awaits a retry.
     """
     is_paused: bool
     paused_at: datetime | None

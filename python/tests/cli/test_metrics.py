@@ -330,6 +330,24 @@ def test_every_alert_says_what_to_do() -> None:
     assert all(name in page for name in names)
 
 
+def test_every_kind_of_alarm_has_an_alert_rule(conn):
+    rules = (MONITORING / "alerts.yml").read_text()
+    selected = [
+        re.findall(r'(\w+)(=~|!=|=)"(.*?)"', labels)
+        for labels in re.findall(r"pgbaton_alarm\{(.*?)\}", rules)
+    ]
+
+    def has_rule(**alarm):
+        return any(
+            all(bool(re.fullmatch(value, alarm[name])) == (op != "!=") for name, op, value in rule)
+            for rule in selected
+        )
+
+    kinds = conn.execute("select kind, harm from pgbaton._finding_kinds() where harm is not null")
+    assert [kind for kind, harm in kinds if not has_rule(kind=kind, harm=harm)] == []
+    assert not has_rule(kind="new", harm="waiting")
+
+
 def test_promtool_accepts_the_metrics_and_alerts(busy: Client, tmp_path: Path) -> None:
     require("promtool")
 

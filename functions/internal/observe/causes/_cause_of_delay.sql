@@ -1,5 +1,6 @@
--- The cause for a job that is not due; otherwise null. It advises on repeated snoozes that have held up a key for
--- longer than longest_wait, and on a backoff of which more than that remains. Reads the latest 200 failed attempts.
+-- The cause for a job that is not due; otherwise null. It advises on repeated snoozes or retries that have held up a
+-- key for longer than longest_wait, and on a backoff of which more than that remains. Reads the latest 200 failed
+-- attempts.
 create or replace function pgbaton._cause_of_delay(job pgbaton.job_info, span pgbaton.span)
 returns pgbaton.wait_cause
 language plpgsql volatile
@@ -55,6 +56,11 @@ begin
                 v_advice := 'Run it now if the cause of its failure is gone.';
                 v_actions := pgbaton._cause_action('reschedule_job', job.queue, job.id);
             end if;
+        else
+            select 'Its key waits until an attempt succeeds. Fix the cause, or cancel the job if none will.'
+            into v_advice
+            from pgbaton._next_in_key(span.queue_id, span.held_key) as n
+            where n.since < pgbaton._long_ago(v_now) and pgbaton._is_overload(job.error_message) is not true;
         end if;
     end if;
     return pgbaton._wait_cause(

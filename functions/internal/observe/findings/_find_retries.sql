@@ -13,6 +13,7 @@ declare
     end;
     v_queue record;
     v_must_wait boolean;
+    v_is_delayed boolean;
     v_tenant pgbaton.finding;
 begin
     for v_queue in
@@ -33,6 +34,7 @@ begin
         -- No advice may run a job again that kills workers.
         v_must_wait := v_queue.jobs > 1 and v_queue.last_at > at - interval '5 minutes'
             or exists (select from pgbaton._find_crashing_jobs(at, array[v_queue.id]));
+        v_is_delayed := exists (select from pgbaton._delayed_spans(v_queue.id, '{retry}', 1));
         return next pgbaton._finding(
             'retries', v_queue.queue, null,
             format(
@@ -44,9 +46,9 @@ begin
             'The last failure was ' || pgbaton._duration_text(at - v_queue.last_at) || ' ago.',
             case
                 when v_must_wait then 'They retry by themselves, so fix the cause first. Only then end their delay.'
-                else 'If the cause is gone, end their delay.'
+                when v_is_delayed then 'If the cause is gone, end their delay.'
             end,
-            case when v_must_wait then 'find_jobs' else 'act_on_jobs' end,
+            case when v_must_wait then 'find_jobs' when v_is_delayed then 'act_on_jobs' end,
             case when v_must_wait then '{}' else jsonb '{"action": "reschedule"}' end
             || pgbaton._job_search(jsonb_build_object('queue', v_queue.queue, 'states', array['retry'])),
             v_queue.error

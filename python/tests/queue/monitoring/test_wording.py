@@ -14,6 +14,7 @@ import pytest
 from sessions import Clock
 
 from pgbaton import _assemble
+from pgbaton.cli._actions import command_of
 
 pytestmark = pytest.mark.slow
 
@@ -62,6 +63,12 @@ def test_every_kind_of_wait_cause_has_a_scene(conn):
     kinds |= {hold for (hold,) in conn.execute("select hold from pgbaton._hold_statuses()")}
     shown = re.findall(r"(?m)^> \[([a-z, ]+)\]", TRANSCRIPT.read_text("utf-8"))
     assert kinds - set(", ".join(shown).split(", ")) == set()
+
+
+def test_every_action_of_a_finding_can_be_pasted():
+    actions = set(re.findall(r"→(?:\n>)? +(\w+)", TRANSCRIPT.read_text("utf-8")))
+    actions -= {"act_on_jobs", "find_jobs", "repair_sequences"}  # a filter, or no argument at all
+    assert [one for one in actions if "select pgbaton." in command_of(one, {})] == []
 
 
 def test_every_kind_of_finding_has_a_scene(conn):
