@@ -37,7 +37,7 @@ def test_no_other_module_uses_a_private_field():
         for file in PACKAGE.rglob("*.py")
         if private_uses(file.read_text("utf-8"))
     }
-    assert users == {"_worker_internals.py"}
+    assert users == {"worker/_internals.py"}
 
 
 def test_a_subclass_is_noticed():

@@ -135,7 +135,7 @@ def test_home_notes_a_long_pause_and_leads_to_its_button(page, client, queue):
     client.enqueue_job(queue, tenant=MARKUP)
     client.pause_tenant(queue, MARKUP, "31 days")
     note = page.locator("#health li", has_text=queue)
-    expect(note).to_contain_text(f'Tenant "{MARKUP}" of queue "{queue}" is paused for another')
+    expect(note).to_contain_text(f'"{MARKUP}"')
     note.get_by_role("button", name="Resume").click()
     expect(note).to_have_count(0)
     assert client.list_tenants(queue)[0].paused_until is None

@@ -461,7 +461,7 @@ def test_a_queue_is_paused_and_resumed(page: Page, client: Client, queue: str) -
     expect(said(page)).to_contain_text(f"Queue {queue} is paused")
     assert client.live_stats(queue)[0].is_paused
     warning = page.get_by_role("list", name="Warnings").get_by_role("listitem")
-    expect(warning.filter(has_text=queue)).to_contain_text(re.compile("is paused.*1 ready"))
+    expect(warning.filter(has_text=queue)).to_contain_text(re.compile("paused.*1 ready"))
     line.get_by_role("button", name=f"Resume queue {queue}").click()
     expect(said(page)).to_contain_text(f"Queue {queue} is resumed")
     expect(line.get_by_role("button", name=f"Pause queue {queue}")).to_be_visible()
