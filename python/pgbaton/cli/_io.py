@@ -72,11 +72,12 @@ def client_of(dsn: str) -> Iterator[Client]:
 
 
 @contextmanager
-def transaction_of(dsn: str) -> Iterator[Client]:
+def transaction_of(dsn: str, read_only: bool | None = None) -> Iterator[Client]:
     """A client whose calls are one transaction: all of them take effect, or none."""
     with psycopg.connect(dsn) as connection:
         # As for a client with a DSN.
         connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
+        connection.read_only = read_only
         yield TextClient(connection=connection)
 
 

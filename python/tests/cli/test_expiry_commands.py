@@ -27,6 +27,13 @@ def test_an_expired_job_is_shown_everywhere(run, client):
     assert {s.labels["queue"]: s.value for s in metric.samples} == {"mail": 1, "orders": 0}
 
 
+def test_stats_reports_expired_jobs_without_counting_the_history(run, client, conn):
+    client.enqueue_job("mail", expires_at=PAST)
+    assert client.claim_job_batch("w", ["mail"]) == []
+    assert "queue mail: 1 job expired" in run("stats").stderr
+    assert conn.execute("select from pgbaton.counted_day").fetchall() == []
+
+
 def test_the_deadline_of_a_record_wins_over_the_option(run, client):
     given = ("enqueue", "mail", "--file", "-", "--format", "csv", "--jobs")
     rows = "payload,expires_at,expires_in\n1,2090-01-01T03:00Z,\n2,,2 hours\n3,,\n"
