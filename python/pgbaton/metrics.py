@@ -155,7 +155,9 @@ class _AlarmCache:
                 self._checks, self._alarms = [], None
                 with _unless_timed_out(client):
                     self._checks = client.health()
-                    self._alarms = client.alarms()
+                    # Both measure the same, and every alarm makes a check bad.
+                    is_bad = any(check.status == "bad" for check in self._checks)
+                    self._alarms = client.alarms() if is_bad else []
                 self._queues, self._read_at = queues, monotonic()
             return self._checks, self._alarms
 

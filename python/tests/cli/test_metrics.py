@@ -109,6 +109,18 @@ def test_gauges_match_the_queues(busy: Client) -> None:
     assert value(samples, "pgbaton_health_status", check="failed jobs") == 2
 
 
+def test_the_alarms_follow_the_checks(client):
+    assert value(read(client), "pgbaton_alarms") == 0
+    job = fail_one(client, key="stuck")
+    samples = read(client)
+    assert value(samples, "pgbaton_alarms") == len(client.alarms()) > 0
+    for alarm in client.alarms():
+        labels = {"queue": "orders", "harm": alarm.harm, "kind": alarm.kind}
+        assert value(samples, "pgbaton_alarm", **labels) == 1
+    client.skip_job("orders", job)
+    assert value(read(client), "pgbaton_alarms") == 0
+
+
 def test_alias_metrics_match_their_originals(busy: Client) -> None:
     samples = read(busy)
     for ours, alias in (
