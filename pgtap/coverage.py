@@ -11,7 +11,7 @@ sessions (SEVERAL_SESSIONS), and prints each statement that neither ran. `uncove
 statement may: function # first line of the statement # reason. Of equal lines in a function the
 second one ends in (2), and so on. Exit code 1 if a pgTAP test fails, such a statement has no
 reason, pgTAP runs one that has, or pgTAP alone runs less than 95 %.
-Functions of LANGUAGE sql are one statement each and are not counted.
+Functions of LANGUAGE sql are one statement each and are not counted. Nor are polymorphic ones.
 """
 
 from __future__ import annotations

@@ -22,12 +22,14 @@ SETTINGS = {
     "plpgsql_check.profiler_max_shared_chunks": "60000",
 }
 # Without blocks, which run nothing themselves, and the return that each function ends with unsaid.
+# The profiler cannot list the statements of a polymorphic function.
 STATEMENTS = """
 select f.name, s.stmtid, f.lines[s.lineno] as line, s.exec_stmts
 from (
     select p.oid, p.proname as name, string_to_array(p.prosrc, E'\\n') as lines
     from pg_proc as p inner join pg_language as l on l.oid = p.prolang
     where p.pronamespace = 'pgbaton'::regnamespace and l.lanname = 'plpgsql'
+        and 'anyelement'::regtype <> all (p.proargtypes)
 ) as f
 cross join lateral tap.plpgsql_profiler_function_statements_tb(f.oid) as s
 where s.stmtname <> 'statement block' and s.lineno > 0
