@@ -471,7 +471,7 @@ def test_a_queue_is_paused_and_resumed(page: Page, client: Client, queue: str) -
 def test_home_names_a_queue_with_a_paused_key(page, client, orders):
     client.pause_key(orders, "slow")
     warnings = page.get_by_role("list", name="Warnings").get_by_role("listitem")
-    paused = warnings.filter(has_text="1 paused key")
+    paused = warnings.filter(has_text='paused key "slow"')
     expect(paused).to_contain_text(orders)
     expect(paused).not_to_contain_text("resume_key")
 
