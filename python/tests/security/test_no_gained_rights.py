@@ -70,7 +70,8 @@ class World:
         name = f"copy_{next(NUMBERS)}"
         with psycopg.connect(self.server.dsn(), autocommit=True) as admin:
             admin.execute(f"create database {name}")
-        return psycopg.connect(self.server.dsn(dbname=name), autocommit=True)
+        self.dsn = self.server.dsn(dbname=name)  # conn.info.dsn has options that older tools refuse
+        return psycopg.connect(self.dsn, autocommit=True)
 
     def create_roles(self) -> None:
         for role in self.roles:
@@ -161,9 +162,7 @@ class World:
         grantee = self.rng.choice([None, "public", "pgbaton_worker", role.name])
         is_move, self.server = server is not self.server, server
         self.log.append(f"restore {is_move=} {options} {grantee=}")
-        dump = subprocess.check_output(
-            [server.bindir / "pg_dump", "-Fc", "-Z0", self.conn.info.dsn]
-        )
+        dump = subprocess.check_output([server.bindir / "pg_dump", "-Fc", "-Z0", self.dsn])
         self.conn.close()
         self.conn = self.new_database()
         if is_move:
@@ -174,7 +173,7 @@ class World:
             self.create_roles()
         if grantee:
             self.conn.execute(f"alter default privileges grant all on functions to {grantee}")
-        restore = [server.bindir / "pg_restore", "-1", *options, "-d", self.conn.info.dsn]
+        restore = [server.bindir / "pg_restore", "-1", *options, "-d", self.dsn]
         subprocess.run(restore, input=dump, check=True)
         install.upgrade(self.conn)
         self.check(may_refuse=is_move)
