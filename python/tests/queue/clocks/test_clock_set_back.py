@@ -229,6 +229,18 @@ def test_schedules_idle_workers_and_counts_continue(ahead: Session, clock: Clock
     assert idle_workers(ahead.conn) == 0
 
 
+def test_a_schedule_that_cannot_be_repaired_does_not_stop_the_others(ahead, clock):
+    ahead.rows("select pgbaton.create_schedule('broken', 'mail', '* * * * *')")
+    clock.advance("3 days")
+    ahead.rows("select pgbaton.run_maintenance()")
+    ahead.rows("update pgbaton.schedule set time_zone = 'Gone/Zone' where name = 'broken'")
+    set_right(ahead, clock)
+    clock.advance("1 minute")
+    result = ahead.one("select pgbaton.run_maintenance()")
+    assert result["scheduled"] == 1
+    assert any("broken" in name for name in result["failed"])
+
+
 def test_repeated_minutes_run_once(ahead: Session, clock: Clock) -> None:
     """As with cron, a clock that is corrected by less than three hours repeats nothing."""
     clock.advance("10 minutes")

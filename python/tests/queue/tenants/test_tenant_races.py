@@ -181,6 +181,12 @@ def test_a_lane_that_appears_during_a_resume_is_not_deferred(db: Session, other:
     assert list(db.claim("q")) == [job]
 
 
+def test_a_resume_at_repeatable_read_says_if_nothing_was_paused(db):
+    db.begin_with_snapshot("repeatable read")
+    assert db.one("select pgbaton.resume_tenant('q', 'a')") is False
+    db.commit()
+
+
 def test_a_resume_with_an_old_snapshot_is_refused(db: Session, other: Session) -> None:
     other.begin_with_snapshot("repeatable read")
     db.rows("select pgbaton.pause_tenant('q', 'a', '1 day')")
