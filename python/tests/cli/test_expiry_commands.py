@@ -31,7 +31,10 @@ def test_stats_reports_expired_jobs_without_counting_the_history(run, client, co
     client.enqueue_job("mail", expires_at=PAST)
     assert client.claim_job_batch("w", ["mail"]) == []
     assert "queue mail: 1 job expired" in run("stats").stderr
-    assert conn.execute("select from pgbaton.counted_day").fetchall() == []
+    with conn.transaction():
+        conn.execute("set transaction read only")  # or this call would count
+        counted = conn.execute("select distinct counted_at from pgbaton.job_totals()").fetchall()
+    assert counted == [(None,)]
 
 
 def test_the_deadline_of_a_record_wins_over_the_option(run, client):
