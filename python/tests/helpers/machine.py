@@ -440,8 +440,7 @@ class Model:
         return (
             job.queue in ("standard", *FIFO)
             and job.queue not in self.max_running
-            and job.attempt == 1
-            and self.max_attempts >= 3
+            and job.attempt + 2 <= self.max_attempts + job.extra
         )
 
     def apply(self, job: Job, outcome: str) -> None:
@@ -651,7 +650,7 @@ class Machine(RuleBasedStateMachine):
 
     @initialize(
         queues=st.lists(st.sampled_from([*QUEUES]), min_size=1, max_size=3, unique=True),
-        max_attempts=st.sampled_from([2, 3]),  # jobs are granted ahead only from 3
+        max_attempts=st.sampled_from([2, 3, 4]),  # from 3 jobs are granted ahead, from 4 retries
     )
     def begin(self, queues: list[str], max_attempts: int) -> None:
         # Few queues and keys, so that what happens in them meets.

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import sys
 import threading
 import time
 from collections import Counter, deque
@@ -12,7 +14,7 @@ import pytest
 from invariants import assert_sound
 from workers import consumer_of, running, wait_for_state, wait_until
 
-from pgbaton import Client, Worker
+from pgbaton import Client, JobReport, Worker, current_job, task
 from pgbaton._runtime.execution.pace import Pace
 from pgbaton._runtime.jobs.registry import Registry
 from pgbaton._runtime.jobs.run import FIELDS, Handler, Run, RunningJob
@@ -124,6 +126,69 @@ def test_an_urgent_job_passes_those_that_wait(dsn: str, client: Client) -> None:
 
     worker.run(burst=True)
     assert 300 < started.index("urgent") <= 300 + 2 * 40
+
+
+def enqueue_retries(client: Client, queue: str, jobs: int, **options) -> list[int]:
+    """Jobs with a key each, whose first attempt has failed."""
+    ids = client.enqueue_batch(queue, [{}] * jobs, [str(n) for n in range(jobs)], **options)
+    claimed = client.claim_job_batch("w", [queue], batch_size=jobs)
+    failure = {"error_message": "no", "run_in": timedelta(0)}
+    client.report_and_claim([JobReport(j.id, j.lease_token, "failed", **failure) for j in claimed])
+    return ids
+
+
+@pytest.fixture
+def asks_for_ten(monkeypatch, patient):
+    monkeypatch.setattr(Pace, "wanted", lambda pace, free: 10 * (free >= 0))
+
+
+CRASHING_WORKER = """
+import os, sys
+from pgbaton import Worker
+from pgbaton._runtime.execution.pace import Pace
+
+Pace.wanted = lambda pace, free: 10 * (free >= 0)
+worker = Worker(sys.argv[1], worker_id="doomed", capacity=1)
+worker.handler("orders")(lambda job: os._exit(9))
+worker.run()
+"""
+
+
+def test_crashes_cost_a_held_retry_one_attempt_in_all(dsn: str, client: Client, conn) -> None:
+    client.update_queue("orders", max_attempts=9)
+    enqueue_retries(client, "orders", 100)
+    for lost in [{2: 11}, {2: 10, 3: 1}, {2: 10, 4: 1}]:
+        assert subprocess.run([sys.executable, "-c", CRASHING_WORKER, dsn]).returncode == 9
+        client.mark_worker_unresponsive("doomed")
+        wanted = {("unknown_retry", attempt): jobs for attempt, jobs in lost.items()}
+        assert states(conn) == {("retry", 1): 89, **wanted}
+
+
+@pytest.mark.usefixtures("asks_for_ten")
+def test_a_retry_that_waited_is_logged(dsn: str, client: Client, caplog) -> None:
+    client.update_queue("orders", max_attempts=4)
+    ids, tokens = enqueue_retries(client, "orders", 60), Counter()
+    worker = Worker(dsn, capacity=1)
+    worker.handler("orders")(lambda job: tokens.update([job.lease_token]))
+    assert worker.run(burst=True).completed == 60
+    assert max(tokens.values()) > 1
+    assert [r.job_id for r in caplog.records if "on retry 1/3" in r.message] == ids
+
+
+@pytest.mark.usefixtures("asks_for_ten")
+@pytest.mark.parametrize(("max_attempts", "waits"), [(3, False), (4, True)])
+def test_a_retry_waits_only_if_its_task_allows_two_more(dsn, client, max_attempts, waits) -> None:
+    client.update_queue("orders", max_attempts=20)
+    enqueue_retries(client, "orders", 60, job_type="pay")
+    worker, tokens = Worker(dsn, capacity=1), Counter()
+
+    @task("orders", "pay", max_attempts=max_attempts, key=lambda: "k")
+    def pay() -> None:
+        tokens[current_job().lease_token] += 1
+
+    worker.add(pay)
+    assert worker.run(burst=True).completed == 60
+    assert (max(tokens.values()) > 1) == waits
 
 
 @pytest.mark.parametrize(("seconds", "window"), [(0.0001, 200), (0.02, 10), (0.05, 0)])

@@ -207,6 +207,8 @@ class Executor:
                 run, slot.start_by = slot.runs[0], start_by
                 self.pool.prepare(run)
                 lined_up.append(slot)
+                if run.job.attempt > 1:
+                    self._log.retry(run.job)
                 if run.handler.timeout is not None:
                     timed.append(slot)
         urgent = 0

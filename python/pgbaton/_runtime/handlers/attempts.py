@@ -9,8 +9,8 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from pgbaton._runtime.jobs.run import Run
 
-FEWEST_AHEAD = 3
-"""A job with fewer attempts must not be claimed ahead; see `_prefetchable_jobs`."""
+SPARE_ATTEMPTS = 2
+"""A job with fewer after this one must not be claimed ahead; see `_prefetchable_jobs`."""
 
 
 def note_task_attempts(runs: Iterable[Run], of_tasks: Mapping[tuple[str, str], int]) -> list[Run]:
@@ -46,4 +46,4 @@ def note_adopted(runs: Sequence[Run], limits: Sequence[int]) -> None:
 def may_wait(run: Run) -> bool:
     """Whether a job that was claimed ahead may stay so once it has its task's limit."""
     most = run.task_attempts
-    return most is None or most >= FEWEST_AHEAD
+    return most is None or most >= run.job.attempt + SPARE_ATTEMPTS
