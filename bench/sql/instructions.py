@@ -83,6 +83,12 @@ WORKLOADS = {
     "claim 1, complete_job, keyed": after_claim("fifo", 1, COMPLETE_ONE),
     "claim 10, complete_jobs": after_claim("plain", 10, COMPLETE_ALL),
     "claim 10, complete_jobs, keyed": after_claim("fifo", 10, COMPLETE_ALL),
+    "claim 1, complete_job with a result": after_claim(
+        "plain", 1, "pgbaton.complete_job(ids[1], '1', token)"
+    ),
+    "claim 10, complete_jobs with results, keyed": after_claim(
+        "fifo", 10, f"pgbaton.complete_jobs(ids, token, {TEN})"
+    ),
     "claim 10, complete_claim": after_claim("plain", 10, "pgbaton.complete_claim(token)"),
     "claim 10, extend_leases": after_claim("plain", 10, "pgbaton.extend_leases(ids, token)"),
     "claim 1, fail_job": after_claim("retry", 1, "pgbaton.fail_job(ids[1], 'e', token)"),

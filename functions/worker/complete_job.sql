@@ -17,7 +17,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-    if result is null and lease_token is not null and pgbaton._complete_one_job(job_id, lease_token) then
+    if lease_token is not null and pgbaton._complete_one_job(job_id, lease_token, true, false, result) then
         return;
     end if;
     if job_id is null or cardinality(pgbaton._complete(

@@ -63,6 +63,9 @@ VALUE_TYPES = {
 _JSON_NULL = "None is the JSON null."
 _PAYLOAD = "json_value(self._encoder.payload({}, queue, job_type))"
 ARGUMENT_NAMES = {
+    "completed_results": Argument(
+        "Iterable[Json]", "result_values(self._encoder.results({}, completed_ids))"
+    ),
     "dedup_id": Argument("Name", "name_text({})"),
     "error_stacks": Argument("Iterable[str | None]", "texts({})"),
     "filter": Argument("JobSearch", "job_filter({})"),

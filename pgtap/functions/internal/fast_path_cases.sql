@@ -91,6 +91,9 @@ select
         case c.call
             when 'complete_job' then 'select pgbaton.complete_job((%L::bigint[])[1], null, (%L::bigint[])[1])'
             when 'a result' then 'select pgbaton.complete_job((%L::bigint[])[1], ''7'', (%L::bigint[])[1])'
+            when 'no token' then 'select pgbaton.complete_job((%L::bigint[])[1], ''7'')'
+            when 'results' then 'select * from pgbaton.complete_jobs(%1$L, (%2$L::bigint[])[1], %1$L)'
+            when 'completed_results' then 'select * from pgbaton.report_and_claim(completed_ids => %1$L, completed_tokens => %2$L, completed_results => %1$L)'
             when 'fail_job' then 'select pgbaton.fail_job((%L::bigint[])[1], ''no'', (%L::bigint[])[1], true, ''1 s'')'
             when 'completed_ids' then 'select * from pgbaton.report_and_claim(completed_ids => %L, completed_tokens => %L)'
             else 'select * from pgbaton.' || c.call || '(%L, (%L::bigint[])[1])'
@@ -109,6 +112,9 @@ from (
         ('_complete_one_job', true, 'complete_job', 'l1', 'l1', 'with idle workers'),
         ('_complete_one_job', true, 'complete_job', 'p1', 'p1', 'cancelled'),
         ('_complete_one_job', true, 'complete_job', 'p1', 'p1', 'with a child'),
+        ('_complete_one_job', true, 'a result', 'p1', 'p1', ''),
+        ('_complete_one_job', true, 'a result', 'a1', 'a1', ''),
+        ('_complete_one_job', true, 'results', 'm1', 'm1', ''),
         ('_complete_one_job', false, 'complete_job', 'p2', 'p2', ''),
         ('_complete_one_job', false, 'complete_job', 'p1', 'p1', 'completed'),
         ('_complete_one_job', false, 'complete_job', 'p1', 'p1', 'recovered'),
@@ -125,6 +131,8 @@ from (
         ('_complete_whole_spans', true, 'complete_jobs', 'l1 l2', 'l1', 'with idle workers'),
         ('_complete_whole_spans', true, 'complete_jobs', 'p1 p2 p3', 'p1', 'cancelled'),
         ('_complete_whole_spans', true, 'complete_jobs', 'p1 p2 p3', 'p1', 'with a child'),
+        ('_complete_whole_spans', true, 'results', 'p1 p2 p3', 'p1', ''),
+        ('_complete_whole_spans', false, 'results', 'p4 s1 none s3', 's1', ''),
         ('_complete_whole_spans', false, 'complete_jobs', 'p1 p2', 'p1', ''),
         ('_complete_whole_spans', false, 'complete_jobs', 'p1 p1 p3', 'p1', ''),
         ('_complete_whole_spans', false, 'complete_jobs', 's1 s1 s2', 's1', ''),
@@ -142,6 +150,8 @@ from (
         ('_complete_fifo', true, 'complete_jobs', 'b1 d1', 'b1', 'before a delayed job'),
         ('_complete_fifo', true, 'complete_jobs', 'b1 b1 e1 b2', 'b1', ''),
         ('_complete_fifo', true, 'completed_ids', 'e1 b1', 'e1 b1', 'with a child'),
+        ('_complete_fifo', true, 'results', 'd1 b1', 'b1', ''),
+        ('_complete_fifo', true, 'completed_results', 'e1 b1', 'e1 b1', ''),
         ('_complete_fifo', false, 'complete_jobs', 'g1 h1', 'g1', ''),
         ('_complete_fifo', false, 'complete_jobs', 'b1 d1', 'b1', 'completed'),
         ('_complete_fifo', false, 'complete_jobs', 'b1 d1', 'b1', 'recovered'),
@@ -154,6 +164,7 @@ from (
         ('_complete_by_tokens', true, 'completed_ids', 'p1 p2 p3 b1', 'p1 p2 p3 b1', 'with a child'),
         ('_complete_by_tokens', true, 'completed_ids', 'p4 p2 m1 a1 none', 'p4 p2 m1 a1 a1', ''),
         ('_complete_by_tokens', true, 'completed_ids', 's1 s2 s3', 's1 stale s3', ''),
+        ('_complete_by_tokens', true, 'completed_results', 'p4 p2 m1 a1 none', 'p4 p2 m1 a1 a1', ''),
         ('_complete_by_tokens', false, 'completed_ids', 'p1 p2 p3', 'p1 stale p3', ''),
         ('_complete_by_tokens', false, 'completed_ids', 'p1 p2 p3', 'stale stale stale', ''),
         ('_complete_by_tokens', false, 'completed_ids', 'p4 s1', 's1 p4', ''),
@@ -165,8 +176,8 @@ from (
         ('_detach_first', true, 'fail_job', 'p1', 'p1', ''),
         ('_detach_first', true, 'fail_job', 'b1', 'b1', ''),
         ('_detach_first', true, 'fail_job', 'p1', 'p1', 'recovered'),
-        ('_detach_first', true, 'a result', 'p1', 'p1', 'cancelled'),
-        ('_detach_first', true, 'a result', 'p4', 'p4', ''),
+        ('_detach_first', true, 'no token', 'p1', 'p1', 'cancelled'),
+        ('_detach_first', true, 'no token', 'p4', 'p4', ''),
         ('_detach_first', true, 'release_jobs', 'p1', 'p1', ''),
         ('_detach_first', true, 'extend_leases', 'm1', 'm1', ''),
         ('_detach_first', false, 'fail_job', 'p2', 'p2', ''),

@@ -270,6 +270,7 @@ ARGUMENTS: dict[str, dict[str, str]] = {
         "max_wait": "interval",
         "filter_id": "bigint",
         "lane_ids": "integer[]",
+        "completed_results": "jsonb[]",
     },
     "report_crash": {"worker_ids": "text[]", "error_message": "text"},
     "report_leftovers": {

@@ -284,7 +284,9 @@ class Encoder:
     def result(self, value: Any, job_id: int) -> Json:
         return self._result(value, f"the result of job {job_id}")
 
-    def results(self, values: Iterable[Any] | None, ids: Iterable[int]) -> Iterable[Json] | None:
+    def results(
+        self, values: Iterable[Any] | None, ids: Iterable[int] | None
+    ) -> Iterable[Json] | None:
         if self.encode is None or values is None:
             return values
         known = list(ids) if isinstance(ids, Sequence | Mapping) else []  # no iterator is used up

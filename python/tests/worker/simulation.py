@@ -70,9 +70,11 @@ class Server:
         ahead: int | None = None,
         ids: list[int] | None = None,
         tokens: list[int] | None = None,
+        completed_results: list[str | None] | None = None,
     ) -> Exchange:
         await asyncio.sleep(self._random.choice([0.0002, 0.001, 0.01]))
-        if any(UNSTORABLE in (report.result or "") for report in reports):
+        results = [report.result for report in reports] + (completed_results or [])
+        if any(UNSTORABLE in (result or "") for result in results):
             raise psycopg.errors.ProgramLimitExceeded("the result is too large")
         reported = [self._store(report) for report in reports]
         for job, token in zip(ids or (), tokens or (), strict=True):

@@ -24,9 +24,9 @@ def calls(monkeypatch: pytest.MonkeyPatch):
     made = []
     call = AsyncClient.report_and_claim
 
-    async def noted(self, *arguments):
-        exchange = await call(self, *arguments)
-        # Completions without a result are sent as ids, and are not listed in the answer.
+    async def noted(self, *arguments, **options):
+        exchange = await call(self, *arguments, **options)
+        # Completions are sent as ids, and are not listed in the answer.
         ids = inspect.signature(call).bind(self, *arguments).arguments.get("completed_ids")
         outcomes = len(exchange.reported) + len(ids or [])
         if outcomes or exchange.jobs:

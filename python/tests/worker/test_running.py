@@ -123,8 +123,8 @@ def test_a_burst_waits_a_while_for_a_locked_job(
     """The claims of any queue lock due jobs, to make them claimable."""
     claim, answers = AsyncClient.report_and_claim, []
 
-    async def counted(*arguments):
-        answers.append(await claim(*arguments))
+    async def counted(*arguments, **options):
+        answers.append(await claim(*arguments, **options))
         if is_released and len(answers) == 2:
             conn.execute("rollback")
         return answers[-1]

@@ -11,9 +11,6 @@ declare
     v_spans pgbaton.span[];
     v_late pgbaton.span[];
 begin
-    if results is not null then
-        perform pgbaton._check_results(results);
-    end if;
     if lease_token >= pgbaton._first_key_batch_token() and pgbaton._has_key_batches(lease_token) then
         v_spans := pgbaton._advance_key_batches(job_ids, lease_token);
     end if;
@@ -24,7 +21,6 @@ begin
             is_one_by_one => cardinality(job_ids) = 1
         );
     end if;
-    -- Before the history, with which answers are recorded.
     if results is not null then
         perform pgbaton._store_results(v_spans, job_ids, results);
     end if;

@@ -1,8 +1,9 @@
--- Fast path for completions without results, from any number of claims. Returns the jobs that it leaves as outcomes for
--- _report_outcomes, which then need not wait for their locks, nor for those of outcomes. Raises 22004 or 2202E.
--- is_idle: see _complete_one_job.
+-- Fast path for completions from any number of claims. Returns the jobs that it leaves as outcomes for
+-- _report_outcomes, which then need not wait for their locks, nor for those of outcomes. Raises 22004, 2202E or PB011.
+-- is_idle: see _complete_one_job. results: null, or parallel to job_ids and indexed from 1.
 create or replace function pgbaton._complete_by_tokens(
-    job_ids bigint[], lease_tokens bigint[], outcomes jsonb, wakes boolean, is_idle boolean default false
+    job_ids bigint[], lease_tokens bigint[], outcomes jsonb, wakes boolean, is_idle boolean default false,
+    results jsonb[] default null
 )
 returns jsonb
 language plpgsql volatile
@@ -10,6 +11,7 @@ as $$
 declare
     v_ids bigint[];
     v_tokens bigint[];
+    v_results jsonb[];
     v_spans pgbaton.span[];
     v_done pgbaton.span[];
     v_left bigint[] := job_ids;
@@ -25,12 +27,16 @@ begin
         lease_tokens := array(select unnest(lease_tokens));
     else
         if is_idle and array_dims(job_ids) = '[1:1]' and outcomes = '[]' then
-            if pgbaton._complete_one_job(job_ids[1], lease_tokens[1], wakes, true) then
+            if pgbaton._complete_one_job(job_ids[1], lease_tokens[1], wakes, true, results[1]) then
                 return outcomes;
             end if;
         end if;
-        select array_agg(c.id), array_agg(c.token) into v_ids, v_tokens
-        from (select distinct on (1) unnest(job_ids) as id, unnest(lease_tokens) as token order by 1) as c;
+        select array_agg(c.id), array_agg(c.token), array_agg(c.result) filter (where results is not null)
+        into v_ids, v_tokens, v_results
+        from (
+            select distinct on (1) unnest(job_ids) as id, unnest(lease_tokens) as token, unnest(results) as result
+            order by 1
+        ) as c;
     end if;
     if cardinality(v_ids) = cardinality(job_ids) and pgbaton._first_key_batch_token() > all (v_tokens)
         and pgbaton._allowed_queues('work') is null
@@ -44,7 +50,7 @@ begin
                 returning s.*
             )
             select array_agg(r::pgbaton.span) into v_spans from removed as r;
-            v_done := coalesce(v_spans, pgbaton._complete_fifo(v_ids, v_tokens));
+            v_done := coalesce(v_spans, pgbaton._complete_fifo(v_ids, v_tokens, v_results));
             if v_done is not null then
                 v_left := case
                     when pgbaton._count_jobs(v_done) < cardinality(v_ids) then pgbaton._ids_outside(v_ids, v_done)
@@ -60,6 +66,9 @@ begin
                 end if;
             end if;
             if v_spans is not null then
+                if results is not null then
+                    perform pgbaton._store_results(v_spans, v_ids, v_results);
+                end if;
                 perform pgbaton._archive(v_spans, 'completed', wakes => wakes);
             end if;
         exception when sqlstate 'PB000' then
@@ -70,8 +79,8 @@ begin
         return jsonb '[]';
     end if;
     return (
-        select jsonb_agg(jsonb_build_object('job_id', u.id, 'lease_token', u.token))
-        from unnest(job_ids, lease_tokens) as u (id, token)
+        select jsonb_agg(jsonb_build_object('job_id', u.id, 'lease_token', u.token, 'result', u.result))
+        from unnest(job_ids, lease_tokens, results) as u (id, token, result)
         where (u.id in (select unnest(v_left))) is true
     );
 end;

@@ -1,8 +1,8 @@
 -- Fast path for running jobs of the first job's FIFO queue: one statement deletes them, writes their history and
--- promotes their successors. Returns the completed id ranges as spans with only lo, hi and state, or null if there are
--- none. lease_tokens has one token for all jobs, or one for each if job_ids is sorted. The caller has ruled out a
--- queue-restricted role and key batches.
-create or replace function pgbaton._complete_fifo(job_ids bigint[], lease_tokens bigint[])
+-- promotes their successors. Returns the completed id ranges as spans with only lo, hi, day and state, or null if there
+-- are none. lease_tokens has one token for all jobs, or one for each if job_ids is sorted. results is null, or parallel
+-- to job_ids. The caller has ruled out a queue-restricted role and key batches.
+create or replace function pgbaton._complete_fifo(job_ids bigint[], lease_tokens bigint[], results jsonb[] default null)
 returns pgbaton.span[]
 language plpgsql volatile
 as $$
@@ -49,7 +49,7 @@ begin
             from removed as r
             group by (r.lo - 1) / 64, 2, 3, 4, 5, 6, 7, 8, 9
         ) as g
-        returning h.lo, h.hi
+        returning h.lo, h.hi, h.day
     ), successors as materialized (
         select r.held_key, r.key_position, r.lane_id, n.lo, l.address
         from removed as r
@@ -84,12 +84,15 @@ begin
         array_agg(n.lane_id) filter (where n.lo is not null and n.address is null) as other_lane_ids,
         array(select p.lane_id from promoted as p) as lane_ids,
         (
-            select array_agg(pgbaton._make_span(lo => h.lo, hi => h.hi, state => 'active'))
+            select array_agg(pgbaton._make_span(lo => h.lo, hi => h.hi, day => h.day, state => 'active'))
             from history as h
         ) as spans
     into v_done
     from successors as n;
 
+    if results is not null and v_done.spans is not null then
+        perform pgbaton._store_results(v_done.spans, job_ids, results);
+    end if;
     if pgbaton._keeps_answers(v_queue_id) then
         perform pgbaton._record_answers(array(select generate_series(s.lo, s.hi) from unnest(v_done.spans) as s));
     end if;

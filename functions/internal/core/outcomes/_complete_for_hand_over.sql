@@ -1,16 +1,16 @@
 -- Completes running FIFO jobs and returns their spans. The caller must pass on their batons.
--- outcomes, job_ids and lease_tokens: the completions of report_and_claim, unchecked. reported: the jobs of outcomes.
+-- outcomes, job_ids and lease_tokens: the completions of report_and_claim, unchecked. results: null, or parallel to
+-- job_ids. reported: the jobs of outcomes.
 -- Never waits. Raises PB000 unless each is the valid completion of a job that is in one of queue_ids, not in one of
 -- limited_ids, not locked and not in a key batch.
 create or replace function pgbaton._complete_for_hand_over(
     outcomes jsonb, job_ids bigint[], lease_tokens bigint[], queue_ids integer[], limited_ids integer[],
-    out spans pgbaton.span[], out reported bigint[]
+    results jsonb[] default null, out spans pgbaton.span[], out reported bigint[]
 )
 language plpgsql volatile
 as $$
 declare
     v_outcome jsonb;
-    v_results jsonb[];  -- parallel to reported
     v_span pgbaton.span;
 begin
     reported := '{}';
@@ -21,7 +21,8 @@ begin
         end if;
         reported := reported || (v_outcome ->> 'job_id')::bigint;
         lease_tokens := lease_tokens || (v_outcome ->> 'lease_token')::bigint;
-        v_results := array_append(v_results, nullif(v_outcome -> 'result', 'null'));
+        results := coalesce(results, array_fill(null::jsonb, array[coalesce(cardinality(job_ids), 0)]));
+        results := array_append(results, nullif(v_outcome -> 'result', 'null'));
     end loop;
     job_ids := job_ids || reported;
     -- Jobs of other kinds are common, so find them before writing. _may_hand_over has checked the first job's key.
@@ -70,9 +71,8 @@ begin
     if pgbaton._has_dependencies_or_limits() then
         perform pgbaton._notify_dependents(spans, true);
     end if;
-    if array_remove(v_results, null) <> '{}' then
-        perform pgbaton._check_results(v_results);
-        perform pgbaton._store_results(spans, reported, v_results);
+    if array_remove(results, null) <> '{}' then
+        perform pgbaton._store_results(spans, job_ids, results);
     end if;
     if pgbaton._any_keeps_answers(spans) then
         perform pgbaton._record_answers(job_ids);

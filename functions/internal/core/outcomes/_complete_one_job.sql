@@ -3,12 +3,14 @@
 -- than to run. Returns false if it does not apply. wakes: see _release_capacity.
 -- is_idle: the worker expects few jobs, so the job's key most likely ends here. Pass it only under READ COMMITTED.
 create or replace function pgbaton._complete_one_job(
-    job_id bigint, lease_token bigint, wakes boolean default true, is_idle boolean default false
+    job_id bigint, lease_token bigint, wakes boolean default true, is_idle boolean default false,
+    result jsonb default null
 )
 returns boolean
 language plpgsql volatile
 as $$
 declare
+    v_results constant jsonb[] := case when result is not null then array[result] end;
     v_span pgbaton.span;
 begin
     -- Checked before locking, so that a queue-restricted caller cannot block other queues' jobs.
@@ -27,7 +29,7 @@ begin
         returning s.* into v_span;
     end if;
     if not found then
-        if not is_idle and pgbaton._complete_fifo(array[job_id], array[lease_token]) is not null then
+        if not is_idle and pgbaton._complete_fifo(array[job_id], array[lease_token], v_results) is not null then
             return true;
         end if;
         delete from only pgbaton.span as s
@@ -48,6 +50,9 @@ begin
         v_span.lo, v_span.lo, v_span.claimed_at, v_span.started_at, pgbaton._now(), v_span.run_at, v_span.day,
         v_span.queue_id, v_span.lane_id, 'completed', v_span.attempt, v_span.extra_attempts, v_span.worker_id
     );
+    if result is not null then
+        perform pgbaton._store_results(array[v_span], array[job_id], v_results);
+    end if;
     if pgbaton._keeps_answers(v_span.queue_id) then
         perform pgbaton._record_answers(array[job_id]);
     end if;

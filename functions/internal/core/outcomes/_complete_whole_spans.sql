@@ -1,7 +1,9 @@
 -- Fast path for a worker that completes what it claimed: completes the spans under this token whose jobs are all among
 -- the ids. If the ids are not consecutive it takes only single-job spans, which includes all jobs with keys. Returns
--- those spans, or null if there are none. wakes: see _release_capacity.
-create or replace function pgbaton._complete_whole_spans(job_ids bigint[], lease_token bigint, wakes boolean)
+-- those spans, or null if there are none. wakes: see _release_capacity. results: null, or parallel to job_ids.
+create or replace function pgbaton._complete_whole_spans(
+    job_ids bigint[], lease_token bigint, wakes boolean, results jsonb[] default null
+)
 returns pgbaton.span[]
 language plpgsql volatile
 as $$
@@ -43,7 +45,7 @@ begin
     end if;
     -- Running jobs of FIFO queues and other policies are in span itself, and have one span each.
     if v_spans is null then
-        v_spans := pgbaton._complete_fifo(job_ids, array[lease_token]);
+        v_spans := pgbaton._complete_fifo(job_ids, array[lease_token], results);
         if v_spans is not null then
             return v_spans;
         end if;
@@ -56,6 +58,9 @@ begin
         select array_agg(r::pgbaton.span) into v_spans from removed as r;
     end if;
     if v_spans is not null then
+        if results is not null then
+            perform pgbaton._store_results(v_spans, job_ids, results);
+        end if;
         perform pgbaton._archive(v_spans, 'completed', wakes => wakes);
     end if;
     return v_spans;

@@ -1,9 +1,11 @@
--- Stores the results of those of job_ids that are in these completed spans. results is parallel to job_ids.
+-- Stores the results of those of job_ids that are in these completed spans, before their answers are recorded. results
+-- is parallel to job_ids, and a job's first one counts. Raises PB011 for any of them, stored or not.
 create or replace function pgbaton._store_results(spans pgbaton.span[], job_ids bigint[], results jsonb[])
 returns void
 language plpgsql volatile
 as $$
 begin
+    perform pgbaton._check_results(results);
     insert into pgbaton.job_report as r (job_id, day, result)
     select distinct on (i.id) i.id, s.day, i.result
     from unnest(job_ids, results) with ordinality as i (id, result, ordinal)

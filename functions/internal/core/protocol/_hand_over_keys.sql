@@ -5,8 +5,8 @@
 -- spans, jobs, wait and is_busy: as from _claim_batch. If spans is null, the caller still has to claim.
 create or replace function pgbaton._hand_over_keys(
     outcomes jsonb, completed_ids bigint[], completed_tokens bigint[], worker_id text, filter pgbaton.worker_filter,
-    lease interval, out reported bigint[], out spans pgbaton.span[], out jobs bigint, out wait interval,
-    out is_busy boolean
+    lease interval, completed_results jsonb[] default null, out reported bigint[], out spans pgbaton.span[],
+    out jobs bigint, out wait interval, out is_busy boolean
 )
 language plpgsql volatile
 as $$
@@ -27,7 +27,7 @@ begin
     end if;
 
     v_completed := pgbaton._complete_for_hand_over(
-        outcomes, completed_ids, completed_tokens, v_queues.ids, v_queues.limited_ids
+        outcomes, completed_ids, completed_tokens, v_queues.ids, v_queues.limited_ids, completed_results
     );
     reported := v_completed.reported;
     -- An event may release a job that goes first, such as a child of these jobs.

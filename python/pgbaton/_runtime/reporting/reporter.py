@@ -14,14 +14,7 @@ from pgbaton._connection.loss import LOGIN_ERRORS
 from pgbaton._runtime import timing
 from pgbaton._runtime.jobs.run import Run
 from pgbaton._runtime.jobs.slots import Slot
-from pgbaton._runtime.outcomes import (
-    NO_RESULT,
-    Completed,
-    Outcome,
-    Released,
-    Unstarted,
-    with_cause,
-)
+from pgbaton._runtime.outcomes import Completed, Outcome, Released, Unstarted, with_cause
 from pgbaton._runtime.reporting.failures import FailureHooks
 from pgbaton._runtime.reporting.snoozes import ImmediateSnoozes
 from pgbaton._runtime.reporting.translation import (
@@ -33,6 +26,7 @@ from pgbaton._runtime.reporting.translation import (
 )
 from pgbaton._runtime.shared.context import Context
 from pgbaton._runtime.shared.log import log
+from pgbaton._serde.json_text import JsonText
 from pgbaton._util.bisection import Bisection
 from pgbaton.models import Exchange, JobReport, JobState, ReportedJob
 
@@ -73,7 +67,7 @@ class Reporter:
         return [report_of(run, one, keep_stacks) for _, run, one in sent]
 
     def split(self, sent: list[Pending], free: int) -> tuple[list[Pending], list[Pending]]:
-        """Those to send as outcomes, and the completions without a result, to send as ids."""
+        """Those to send as outcomes, and the mere completions, to send as arrays."""
         # The server has faster paths for key batches and for a single outcome. But if a slot is
         # to spare it may hand the key over or find the worker idle, and both are cheaper with ids.
         is_single = len(sent) == 1 and free <= 1
@@ -82,8 +76,13 @@ class Reporter:
         own: list[Pending] = []
         plain: list[Pending] = []
         for one in sent:
-            (plain if one[2] is NO_RESULT and one[1].progress is None else own).append(one)
+            (plain if type(one[2]) is Completed and one[1].progress is None else own).append(one)
         return own, plain
+
+    def results(self, plain: Sequence[Pending]) -> list[JsonText | None] | None:
+        """Those of the mere completions; None if there is none."""
+        results = [outcome.result for _, _, outcome in plain if type(outcome) is Completed]
+        return results if any(results) else None
 
     async def settle(
         self,
