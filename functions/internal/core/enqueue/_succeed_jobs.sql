@@ -47,7 +47,10 @@ begin
             perform pgbaton._reschedule_spans(
                 pgbaton._detach_jobs(array[v_row.job_id], array['pending', 'waiting']::pgbaton.job_state[]), 'infinity'
             );
-            perform pgbaton._add_edges(v_row.job_id, v_row.awaited_ids, 'supersede', v_span.run_at);
+            perform pgbaton._insert_waits(
+                v_span.queue_id, array[v_row.job_id],
+                array[pgbaton._make_wait(v_row.awaited_ids, 'supersede', v_span.run_at)]
+            );
         -- All parents of a job share one on_failed, so it cannot wait for predecessors as well.
         elsif exists (
             select from unnest(v_row.superseded_ids) as p (id) where (pgbaton._live_span(p.id)).state <> 'cancelling'

@@ -35,6 +35,9 @@ begin
             ),
             hint = 'A job can wait for at most 100,000 jobs. Split them among intermediate jobs and wait for those.';
     end if;
+    if coalesce(cardinality(after), 0) < 2 then
+        return coalesce(after[:], '{}');
+    end if;
     return array(select a.id from unnest(after) with ordinality as a (id, no) group by a.id order by min(a.no));
 end;
 $$;

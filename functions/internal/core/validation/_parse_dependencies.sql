@@ -1,12 +1,11 @@
--- Returns the dependencies of each row as an object with after, on_failed and run_at, or null for a row without any.
--- Returns null if no row has any. Raises 22023, or 22P02 for an invalid array.
+-- Returns the _make_wait of each row, or null if no row has dependencies. Raises 22023, or 22P02 for an invalid array.
 -- afters: the parent ids of each row as an array literal. row_nos: the numbers of the rows in messages; by default they
 -- count from 1.
 create or replace function pgbaton._parse_dependencies(
     afters text[], on_faileds text[], run_ats timestamptz[], row_nos bigint[] default null
 )
 returns jsonb[]
-language plpgsql immutable parallel safe
+language plpgsql stable parallel safe
 as $$
 declare
     v_waits jsonb[];
@@ -15,9 +14,7 @@ begin
         return null;
     end if;
     v_waits := array(
-        select case when cardinality(p.ids) > 0 then
-            jsonb_build_object('after', to_jsonb(p.ids), 'on_failed', coalesce(u.on_failed, 'wait'), 'run_at', u.run_at)
-        end
+        select pgbaton._make_wait(p.ids, coalesce(u.on_failed, 'wait'), u.run_at)
         from unnest(afters, on_faileds, run_ats) with ordinality as u (after, on_failed, run_at, ordinal)
         cross join lateral (
             select pgbaton._check_after(

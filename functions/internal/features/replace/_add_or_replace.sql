@@ -63,7 +63,9 @@ begin
         where s.lo = job_id;
     end if;
     if v_predecessors is not null then
-        perform pgbaton._add_edges(job_id, v_predecessors, 'supersede', v_run_at);
+        perform pgbaton._insert_waits(
+            queue.id, array[job_id], array[pgbaton._make_wait(v_predecessors, 'supersede', v_run_at)]
+        );
     end if;
     -- At the end of another FIFO key, it may be behind one of the children that it has taken over.
     if queue.policy = 'fifo' and cardinality(v_replaced) > 0 and pgbaton._has_dependencies_or_limits() then

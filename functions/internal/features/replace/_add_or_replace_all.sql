@@ -69,7 +69,7 @@ begin
         end if;
         v_outcomes := array_append(v_outcomes, v_outcome);
         if v_outcome.outcome = 'enqueued' and v_request.after is not null then
-            perform pgbaton._add_dependencies(v_request, v_ordinal, v_outcomes);
+            perform pgbaton._add_request_waits(queue.id, array[v_request], v_outcomes);
         end if;
     end loop;
     perform pgbaton._release_dedup_ids(queue.id, v_dedup_ids);

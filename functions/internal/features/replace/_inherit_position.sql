@@ -58,7 +58,9 @@ begin
     end);
     if request.after is not null then
         perform pgbaton._reschedule_spans(array[v_span], 'infinity');
-        perform pgbaton._add_edges(job_id, request.after, 'supersede', v_run_at);
+        perform pgbaton._insert_waits(
+            replaced.queue_id, array[job_id], array[pgbaton._make_wait(request.after, 'supersede', v_run_at)]
+        );
         return;
     end if;
     perform pgbaton._reschedule_spans(array[v_span], v_run_at);
