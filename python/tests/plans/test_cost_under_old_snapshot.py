@@ -222,6 +222,18 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         [TYPED, claim(), COMPLETE],
         1,
     ),
+    "claimed ahead under max_running": (
+        f"{FIFO}; perform pgbaton.set_queue_limits('q', 100);"
+        f" {batch(30, 'array(select generate_series(1, 30)::text)')}",
+        [
+            batch(10, KEYS),
+            "select array_agg(id), max(lease_token) into v_ids, v_token"
+            " from pgbaton.report_and_claim('[]', 'w', batch_size => 2, claim_ahead => 8)"
+            " where kind = 'claimed'; assert cardinality(v_ids) = 10",
+            COMPLETE_ALL,
+        ],
+        10,
+    ),
     "max_running that is full": (
         f"{STANDARD}; perform pgbaton.set_queue_limits('q', 2); {batch(300)}",
         [

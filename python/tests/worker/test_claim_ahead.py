@@ -105,6 +105,16 @@ def test_held_jobs_have_the_full_lease(dsn: str, client: Client, conn) -> None:
 
 
 @pytest.mark.usefixtures("patient")
+def test_held_jobs_leave_most_of_max_running_to_others(dsn: str, client: Client, conn) -> None:
+    client.set_queue_limits("mail", max_running=1000)
+    gate = Gate(worker := Worker(dsn, maintenance=False), client)
+    with running(worker):
+        assert gate.waiting()
+        assert len(client.claim_job_batch("other", ["mail"], batch_size=600)) == 600
+        gate.open.set()
+
+
+@pytest.mark.usefixtures("patient")
 def test_claim_ahead_0_claims_only_for_free_slots(dsn: str, client: Client, conn) -> None:
     gate = Gate(worker := Worker(dsn, maintenance=False, claim_ahead=0), client)
     with running(worker):

@@ -1,7 +1,7 @@
 -- How many jobs, up to wanted, a claim may take beyond batch_size: at most a third of the remaining backlog, so that
 -- other workers find work, and none if that is less than both wanted and ten.
--- queue_ids: the queues whose jobs may wait in a worker. They have no limits, which a waiting job would use up, no
--- policy that counts states, and at least 3 attempts.
+-- queue_ids: the queues whose jobs may wait in a worker. They have no policy that counts states, at least 3 attempts,
+-- and no limit that a waiting job would keep from others.
 create or replace function pgbaton._prefetch_limit(
     filter pgbaton.worker_filter, batch_size integer, wanted integer, out jobs integer, out queue_ids integer[]
 )
@@ -9,18 +9,24 @@ language plpgsql volatile
 as $$
 declare
     v_queues constant record := pgbaton._queues_to_claim(filter.queue_names);
-    v_enough constant integer := batch_size + 3 * wanted;
+    v_enough integer;
     v_lanes pgbaton.lanes;
     v_turns bigint := 0;
 begin
     jobs := 0;
     select array_agg(q.id) into queue_ids
     from pgbaton.queue as q
-    where q.id = any (v_queues.ids) and q.id not in (select unnest(v_queues.limited_ids))
-        and (q.policy in ('standard', 'fifo') and not q.is_limited and (q.max_attempts < 3) is not true) is true;
+    where q.id = any (v_queues.ids) and (q.policy in ('standard', 'fifo') and (q.max_attempts < 3) is not true) is true;
+    if queue_ids is not null and v_queues.limited_ids is not null then
+        select w.wanted, w.queue_ids into wanted, queue_ids
+        from pgbaton._prefetch_within_limits(
+            v_queues.limited_ids, v_queues.plain_ids, filter, batch_size, wanted, queue_ids
+        ) as w;
+    end if;
     if queue_ids is null then
         return;
     end if;
+    v_enough := batch_size + 3 * wanted;
     v_lanes := pgbaton._scan_starts(queue_ids, v_queues.plain_ids, pgbaton._event_floor(), filter);
     if pgbaton._has_tenant_lanes(v_lanes.lane_ids) then
         -- An estimate: the jobs of the first eight turns of a ring, and one for each further turn or joint turn.

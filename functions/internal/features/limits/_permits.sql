@@ -26,7 +26,7 @@ as $$
                 where s.lease_token = v.lease_token and s.queue_id = of_limit.queue_id
             )
         end as no_and_jobs
-        from generate_series(1, of_limit.last_no) as n (no)
+        from (select generate_series(1, of_limit.last_no) as no) as n  -- in from, it would compute all numbers first
         cross join lateral (
             select p.version, p.units, p.used, p.ordinal, p.lease_token, p.free_at
             from pgbaton.permit as p

@@ -889,8 +889,9 @@ class WorkerCalls(Caller):
             claim_ahead (int): up to this many jobs (0 to 10000) after the first batch_size,
                 which may then be 0. They are granted only from a backlog, with at least two
                 attempts after this one and none lost with a lease, with payloads up to 32 kB,
-                and from standard or FIFO queues without limits. Start them within a tenth of a
-                second, or report them as unstarted. Default 0.
+                and from standard or FIFO queues without limits, or with only a max_running that
+                has much room. Start them within a tenth of a second, or report them as
+                unstarted. Default 0.
             completed_ids (Iterable[int]): a cheaper form for jobs that completed. They are
                 applied first.
             completed_tokens (Iterable[int]): the lease token of each of completed_ids.

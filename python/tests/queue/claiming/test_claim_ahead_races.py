@@ -38,6 +38,20 @@ def test_two_claims_ahead_share_no_job_and_do_not_wait(db, open_session):
     assert [*first, *second] == ids[:44]
 
 
+def test_open_claims_ahead_stay_within_max_running(db, open_session):
+    """Each sees all places as free."""
+    db.rows("select pgbaton.set_queue_limits('q', max_running => 32)")
+    db.enqueue_batch("q", 100, [str(n) for n in range(100)])
+    sessions, claimed = [open_session() for _ in range(4)], []
+    for session in sessions:
+        session.never_waits()
+        session.begin()
+        claimed.append(len(session.rows(CLAIM, 2, 20)))
+    for session in sessions:
+        session.commit()
+    assert claimed == [12, 12, 8, 0]
+
+
 def test_a_claim_that_is_cut_short_leaves_no_job_locked(db, open_session):
     ids = db.enqueue_batch("q", 5, list("abcde"))
     once = db.enqueue("q", "once", max_attempts=1)
