@@ -61,7 +61,7 @@ from (
         ),
         ('_pick_from_lanes', 'all keys', true, $$'{fifo}'$$, ''),
         ('_pick_from_lanes', 'the first key', true, $$'{fifo}', batch_size => 1$$, ''),
-        ('_pick_from_lanes', 'several queues', true, 'null, batch_size => 6', ''),
+        ('_pick_from_lanes', 'several queues', false, 'null, batch_size => 6', ''),
         ('_pick_from_lanes', 'a paused key', true, $$'{fifo}'$$, $$select pgbaton.pause_key('fifo', 'v')$$),
         ('_pick_from_lanes', 'a job that came back', true, $$'{fifo}'$$, $$select tap.report('b1:released')$$),
         ('_pick_from_lanes', 'recovered jobs', false, $$'{fifo}', batch_size => 3$$, $$select pgbaton.mark_worker_unresponsive('w')$$),

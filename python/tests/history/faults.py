@@ -247,7 +247,7 @@ FAULTS = [
     ),
     Fault(
         "neighbours of different attempts are merged",
-        "_pick_plain_spans",
+        "_open_spans",
         (
             (
                 "num_nonnulls(s.singleton_key, s.claimed_at, s.run_at)",
@@ -476,11 +476,11 @@ FAULTS = [
     ),
     Fault(
         "who is put off hides those behind it",
-        "_pick_keyed_spans",
+        "_pick_spans",
         (
             (
                 "v_later); continue;",
-                "v_later); exit;",
+                "v_later); v_position := null; exit;",
             ),
         ),
         "a_rate_of_a_key_counts_its_starts",

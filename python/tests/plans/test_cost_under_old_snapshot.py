@@ -47,6 +47,10 @@ def batch(jobs: int, keys: str = "null") -> str:
     return f"perform pgbaton.enqueue_batch('q', array_fill('{{}}'::jsonb, array[{jobs}]), {keys})"
 
 
+MIXED = (
+    "perform pgbaton.enqueue_jobs('q', jsonb_agg(jsonb_build_object("
+    "'job_type', i % 3, 'singleton_key', {key}))) from generate_series(1, 10) as i"
+)
 PLAIN = "perform pgbaton.enqueue_job('q')"
 COMPLETE = "perform pgbaton.complete_job(v_ids[1], lease_token => v_token)"
 COMPLETE_ALL = "perform from pgbaton.complete_jobs(v_ids, v_token)"
@@ -107,6 +111,12 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
     "completed and claimed in one call, many keys": (
         FIFO,
         [batch(10, KEYS), report_and_claim(10)],
+        10,
+    ),
+    "mixed job types": (STANDARD, [MIXED.format(key="null"), claim(10), COMPLETE_ALL], 10),
+    "mixed job types, many keys": (
+        FIFO,
+        [MIXED.format(key="n * 10 + i"), claim(10), COMPLETE_ALL],
         10,
     ),
     "key batches": (
@@ -559,6 +569,8 @@ SHORT = (
     "one by one, under REPEATABLE READ",
     "claimed after another write",
     "completed and claimed in one call",
+    "mixed job types",
+    "mixed job types, many keys",
     "batons by release rows, analyzed when nearly empty",
     "releases",
     "dedup ids",
