@@ -12,7 +12,12 @@ import psycopg
 
 Connection = psycopg.Connection[Any]
 QUEUE = "bench"
+JOB_TYPE = "handle"
 OTHER = " (other)"  # ends the name of a cell that runs another checkout
+
+
+class PlannedFailure(Exception):
+    """Raised by the handler of a job that the backlog lets fail."""
 
 
 class Backlog(NamedTuple):
@@ -23,16 +28,34 @@ class Backlog(NamedTuple):
     warm_up: int = 0  # with a rate, the first jobs, whose waits are left out
     producers: int = 1  # with a rate, the connections that take turns
     singly: bool = False  # enqueued job by job; only pgbaton stores those differently
-    zipf: float = 0  # the exponent, if the keys are drawn from a Zipf distribution
+    zipf: float | None = None  # draws the keys at random with this exponent; 0 is uniform
+    job_types: int = 1  # drawn at random
+    results: bool = False  # each job returns one, if the queue can store it
+    fail_every: int = 0  # every such job fails its first attempt, and is retried at once
+    max_attempts: int | None = None  # this and the next two are settings of pgbaton's queue
+    max_running: int | None = None
+    tenants: int = 0
     rate: int = 0  # jobs a second, if all but the first arrive while the worker runs
     production: bool = False  # spread over the queues, tasks and tenants of production.py
 
     def keys_of_jobs(self) -> list[str | None]:
-        if self.zipf:
+        if self.zipf is not None:
             weights = [rank**-self.zipf for rank in range(1, self.keys + 1)]
             ranks = random.Random(1).choices(range(self.keys), weights, k=self.jobs)  # noqa: S311
             return [f"key-{rank}" for rank in ranks]
         return [f"key-{i % self.keys}" if self.keys else None for i in range(self.jobs)]
+
+    def type_names(self) -> list[str]:
+        return [JOB_TYPE, *(f"{JOB_TYPE}_{n}" for n in range(1, self.job_types))]
+
+    def types_of_jobs(self) -> list[str]:
+        return random.Random(2).choices(self.type_names(), k=self.jobs)  # noqa: S311
+
+    def fails(self, number: int, attempt: int) -> bool:
+        return self.fail_every > 0 and attempt == 1 and (number + 1) % self.fail_every == 0
+
+    def result(self, number: int) -> dict[str, int] | None:
+        return {"ok": number} if self.results else None
 
 
 class Cell(NamedTuple):

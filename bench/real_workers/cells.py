@@ -14,6 +14,17 @@ from .base import Backlog, Cell
 
 PLAIN = Backlog(40_000)
 KEYED = Backlog(20_000, keys=2000)
+# 101 is prime, so that the failures do not fall on the same keys in every turn.
+REALISTIC = KEYED._replace(zipf=0, job_types=5, results=True, fail_every=101)
+FEATURES = {
+    "random-keys": KEYED._replace(zipf=0),
+    "job-types": KEYED._replace(job_types=5),
+    "results": KEYED._replace(results=True),
+    "failures": KEYED._replace(fail_every=101),
+    "max-running": KEYED._replace(max_running=1000),
+    "tenants": KEYED._replace(tenants=50),
+    "one-attempt": KEYED._replace(max_attempts=1),
+}
 ONE_KEY = Backlog(20_000, keys=1)
 ZIPF = Backlog(10_000, keys=2000, zipf=1.1)
 STEADY = Backlog(750, keys=1, rate=300)
@@ -59,6 +70,10 @@ def ordered_workers(table: str, backlog: Backlog, seconds: float) -> list[Cell]:
 
 
 TABLES = {
+    "2,000 random keys in order, five job types, results, and 1% fail once": [
+        *ordered_workers("realistic", REALISTIC, DRAIN),
+        Cell("realistic/pgbaton-tuned", "pgbaton", REALISTIC, PGBATON_TUNED, seconds=DRAIN),
+    ],
     "No keys, a handler that does nothing": [
         PLAIN_CELL,
         Cell("plain/pgbaton-singly", "pgbaton", PLAIN._replace(singly=True)),
@@ -71,7 +86,7 @@ TABLES = {
         Cell("plain/graphile", "graphile", PLAIN, seconds=SHORT),
         Cell("plain/graphile-tuned", "graphile", PLAIN, GRAPHILE_TUNED),
     ],
-    "2,000 keys in order, a handler that does nothing": [
+    "2,000 keys in turn, a handler that does nothing": [
         Cell("keyed/pgbaton", "pgbaton", KEYED),
         Cell("keyed/pgbaton-singly", "pgbaton", KEYED._replace(singly=True)),
         Cell("keyed/pgbaton-not-ahead", "pgbaton", KEYED, NOT_AHEAD, seconds=SHORT),
@@ -83,6 +98,10 @@ TABLES = {
         Cell("keyed/pgmq-1", "pgmq", KEYED, {"qty": 1}, handler="thread", seconds=SHORT),
         Cell("keyed/pgmq-100", "pgmq", KEYED, {"qty": 100}, handler="thread"),
         Cell("keyed/pgmq-1000", "pgmq", KEYED, {"qty": 1000}, handler="thread"),
+    ],
+    "2,000 keys in turn, with one change": [
+        Cell(f"{name}/pgbaton", "pgbaton", backlog, seconds=DRAIN)
+        for name, backlog in FEATURES.items()
     ],
     "One key, a handler that does nothing": [
         *ordered_workers("one-key", ONE_KEY, SHORT),

@@ -9,19 +9,21 @@ const [modules, text] = process.argv.slice(2);
 const request = JSON.parse(text);
 const entry = pathToFileURL(`${modules}/graphile-worker/dist/index.js`);
 const { Logger, run, runMigrations } = await import(entry.href);
+const PLANNED = "planned failure";
 // Its default logger prints a line for each job.
 const logger = new Logger(() => (level, message) => {
-  if (level === "error") console.error(message);
+  if (level === "error" && !message.includes(PLANNED)) console.error(message);
 });
 
-async function work({ options, jobs, seconds, handlerMs }) {
+async function work({ options, jobs, seconds, handlerMs, tasks, failEvery }) {
   const numbers = [];
   const startedAt = [];
   let began, beganCpu, finish;
   let isOver = false;
   const timing = new Promise((resolve) => (finish = resolve));
 
-  async function handle({ i }) {
+  async function handle({ i }, { job }) {
+    if (job.attempts > 1) return;
     if (isOver) await new Promise(() => {});
     const now = Number(process.hrtime.bigint()) / 1e9; // the clock of time.monotonic
     startedAt.push(now);
@@ -33,14 +35,16 @@ async function work({ options, jobs, seconds, handlerMs }) {
       finish({ timed: earlier, seconds: now - began, cpu_seconds: (user + system) / 1e6 });
     }
     if (handlerMs) await sleep(handlerMs);
+    if (failEvery && (i + 1) % failEvery === 0) throw new Error(PLANNED);
   }
 
-  await run({ logger, taskList: { handle }, preset: { worker: options } });
+  const taskList = Object.fromEntries(tasks.map((task) => [task, handle]));
+  await run({ logger, taskList, preset: { worker: options } });
   const timed = await timing;
   // runner.stop() reports errors while the local queue holds jobs, so wait for the completions.
   const client = new (createRequire(`${modules}/`)("pg").Client)();
   await client.connect();
-  const left = "select count(*)::integer from graphile_worker._private_jobs";
+  const left = "select count(*)::integer from graphile_worker._private_jobs where last_error is null";
   while ((await client.query(left)).rows[0].count > jobs - numbers.length) await sleep(20);
   return { numbers, started_at: startedAt, ...timed };
 }

@@ -79,7 +79,7 @@ def remarks(cell: Cell, results: Results) -> list[str]:
         found = [f"wait p50 {median.median_wait_ms:,.1f} ms, p99 {median.p99_wait_ms:,.1f} ms"]
     else:
         found = ratios(cell, results)
-    if (backlog.rate or backlog.zipf) and median.share < 1:
+    if (backlog.rate or backlog.zipf is not None) and median.share < 1:
         found.append(f"stopped after {median.share:.0%} of the jobs")
     return found + comparisons(cell, results)
 

@@ -1,4 +1,7 @@
-"""A partitioned queue of DBOS, one workflow of a key at a time. The options are the queue's."""
+"""A partitioned queue of DBOS, one workflow of a key at a time. The options are the queue's.
+
+It retries only steps, so a job that fails runs one. The other jobs are spared that cost.
+"""
 
 from __future__ import annotations
 
@@ -9,19 +12,27 @@ from importlib.metadata import version
 import psycopg
 from dbos import DBOS
 
-from .base import QUEUE, Backlog, Calls, Connection, System, Trial, numbers
+from .base import (
+    JOB_TYPE,
+    QUEUE,
+    Backlog,
+    Calls,
+    Connection,
+    PlannedFailure,
+    System,
+    Trial,
+    numbers,
+)
 from .meter import Meter
 
 APPLICATION = "bench"
-WORKFLOW = "handle"
 # Workflows with the same creation time run in the order of their ids.
 ENQUEUE = """
     select count(dbos.enqueue_workflow(
-        %(workflow)s, %(queue)s, array[to_json(i)], workflow_id => lpad(i::text, 9, '0'),
-        queue_partition_key => (%(keys)s::text[])[i + 1 - %(first)s],
-        application_name => %(application)s
+        workflow, %s, array[to_json(i)], workflow_id => lpad(i::text, 9, '0'),
+        queue_partition_key => key, application_name => %s
     ))
-    from generate_series(%(first)s::integer, %(last)s::integer) as i
+    from unnest(%s::integer[], %s::text[], %s::text[]) as j (i, key, workflow)
 """
 
 
@@ -34,28 +45,43 @@ class Dbos(System):
         DBOS.launch()
         DBOS.destroy()
         with psycopg.connect(dsn) as conn:
-            enqueue_from(conn, 0, backlog.keys_of_jobs())
+            jobs = list(range(backlog.jobs)), backlog.keys_of_jobs(), backlog.types_of_jobs()
+            conn.execute(ENQUEUE, (QUEUE, APPLICATION, *jobs))
 
     def enqueue(self, conn: Connection, number: int, key: str | None) -> None:
-        enqueue_from(conn, number, [key])
+        conn.execute(ENQUEUE, (QUEUE, APPLICATION, [number], [key], [JOB_TYPE]))
 
     def work(self, trial: Trial) -> Calls:
         is_over = threading.Event()
         meter = Meter(trial.cell, is_over.set)
+        backlog = trial.cell.backlog
+        failed: set[int] = set()
 
-        def handle(i: int) -> None:
-            if is_over.is_set():
-                threading.Event().wait()  # until the process exits
-            meter.handle(i)
+        @DBOS.step(retries_allowed=True, interval_seconds=0)
+        def fail_once(i: int) -> None:
+            if i not in failed:
+                failed.add(i)
+                raise PlannedFailure
+
+        def add_workflow(name: str) -> None:
+            @DBOS.workflow(name=name)
+            def handle(i: int) -> dict[str, int] | None:
+                if is_over.is_set():
+                    threading.Event().wait()  # until the process exits
+                if backlog.fails(i, attempt=1):
+                    fail_once(i)
+                meter.handle(i)
+                return backlog.result(i)
 
         configure(trial.dsn)
-        DBOS.workflow(name=WORKFLOW)(handle)
+        for name in backlog.type_names():
+            add_workflow(name)
         DBOS.launch()
         DBOS.register_queue(QUEUE, partition_concurrency=1, **trial.cell.options)
         is_over.wait()
         # A graceful stop would first run all that it has claimed, a workflow of every key.
         with psycopg.connect(trial.dsn, autocommit=True) as conn:
-            while self.completed(conn, trial.cell.backlog) != set(meter.calls.numbers):
+            while self.completed(conn, backlog) != set(meter.calls.numbers):
                 time.sleep(0.1)
         return meter.calls
 
@@ -63,11 +89,6 @@ class Dbos(System):
         return numbers(
             conn, "select workflow_uuid from dbos.workflow_status where status = 'SUCCESS'"
         )
-
-
-def enqueue_from(conn: Connection, first: int, keys: list[str | None]) -> None:
-    names = {"workflow": WORKFLOW, "queue": QUEUE, "application": APPLICATION}
-    conn.execute(ENQUEUE, {**names, "keys": keys, "first": first, "last": first + len(keys) - 1})
 
 
 def configure(dsn: str) -> None:

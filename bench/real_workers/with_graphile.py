@@ -1,4 +1,8 @@
-"""graphile-worker's runner, in Node. The options are its worker preset; keys are queue names."""
+"""graphile-worker's runner, in Node. The options are its worker preset; keys are queue names.
+
+It stores no results, and the next job of a key does not wait for a retry, which comes after 2.7
+seconds. So a failed first attempt counts as the job's run and completion.
+"""
 
 from __future__ import annotations
 
@@ -20,10 +24,10 @@ VARIABLES = {"host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "dbname": "PG
 ENQUEUE = """
     select count(*) from graphile_worker.add_jobs(array(
         select json_populate_record(null::graphile_worker.job_spec, json_build_object(
-            'identifier', 'handle', 'payload', json_build_object('i', n - 1), 'queue_name', key,
+            'identifier', task, 'payload', json_build_object('i', n - 1), 'queue_name', key,
             'run_at', now() - interval '1 hour' + n * interval '1 millisecond'
         ))
-        from unnest(%s::text[]) with ordinality as k (key, n)
+        from unnest(%s::text[], %s::text[]) with ordinality as k (key, task, n)
     ))
 """
 
@@ -36,7 +40,7 @@ class Graphile(System):
     def fill(self, dsn: str, backlog: Backlog) -> None:
         node(dsn, {"install": True})
         with psycopg.connect(dsn) as conn:
-            conn.execute(ENQUEUE, (backlog.keys_of_jobs(),))
+            conn.execute(ENQUEUE, (backlog.keys_of_jobs(), backlog.types_of_jobs()))
 
     def enqueue(self, conn: Connection, number: int, key: str | None) -> None:
         conn.execute(
@@ -51,12 +55,14 @@ class Graphile(System):
             "jobs": cell.backlog.jobs,
             "seconds": cell.seconds,
             "handlerMs": cell.handler_ms,
+            "tasks": cell.backlog.type_names(),
+            "failEvery": cell.backlog.fail_every,
         }
         return Calls(**json.loads(node(trial.dsn, request)))
 
     def completed(self, conn: Connection, backlog: Backlog) -> set[int]:
-        left = numbers(conn, "select payload ->> 'i' from graphile_worker._private_jobs")
-        return set(range(backlog.jobs)) - left
+        left = "select payload ->> 'i' from graphile_worker._private_jobs where last_error is null"
+        return set(range(backlog.jobs)) - numbers(conn, left)
 
 
 def node(dsn: str, request: dict[str, Any]) -> bytes:

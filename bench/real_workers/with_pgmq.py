@@ -1,8 +1,9 @@
 """pgmq's read_grouped_head, from the SQL in its PyPI package. The option `qty` is the batch size.
 
 pgmq has no worker, so this is the loop that its users write: read, handle in turn, delete. It has
-no concurrency, retries or lease renewal, and keeps no history. The package's client lacks this
-read, so the loop calls SQL directly. It polls an empty queue without a pause.
+no concurrency, job types or lease renewal, and keeps no results or history. A failed message is
+made visible again. The package's client lacks this read, so the loop calls SQL directly. It polls
+an empty queue without a pause.
 """
 
 from __future__ import annotations
@@ -24,7 +25,8 @@ SEND = """
     )
 """
 # One message of each group at most, so the order of the rows does not matter.
-READ = "select msg_id, message from pgmq.read_grouped_head(%s, vt => 30, qty => %s::integer)"
+READ = "select msg_id, read_ct, message from pgmq.read_grouped_head(%s, vt => 30, qty => %s::int)"
+RETRY = "select count(*) from pgmq.set_vt(%s, %s::bigint[], 0)"
 DELETE = "select count(*) from pgmq.delete(%s, %s::bigint[])"
 
 
@@ -51,9 +53,16 @@ class Pgmq(System):
         with psycopg.connect(trial.dsn, autocommit=True) as conn:
             while not is_over.is_set():
                 rows = conn.execute(READ, (QUEUE, trial.cell.options["qty"])).fetchall()
-                for _, message in rows:
-                    meter.handle(message["i"])
-                conn.execute(DELETE, (QUEUE, [message_id for message_id, _ in rows]))
+                done, failed = [], []
+                for message_id, attempt, message in rows:
+                    if trial.cell.backlog.fails(message["i"], attempt):
+                        failed.append(message_id)
+                    else:
+                        meter.handle(message["i"])
+                        done.append(message_id)
+                conn.execute(DELETE, (QUEUE, done))
+                if failed:
+                    conn.execute(RETRY, (QUEUE, failed))
         return meter.calls
 
     def completed(self, conn: Connection, backlog: Backlog) -> set[int]:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import shutil
 import time
+from collections import Counter
 from pathlib import Path
 
 import pytest
 
 from bench.real_workers import compare
 from bench.real_workers.base import Backlog, Calls, Cell
+from bench.real_workers.cells import FEATURES, REALISTIC
 from bench.real_workers.meter import Meter, WrongResult, verify
 from bench.real_workers.report import Figures, markdown
 from bench.sql import keyed_cost
@@ -51,6 +53,15 @@ def test_zipf_keys_are_skewed_and_their_order_is_checked() -> None:
         verify(calls(busiest[1:]), backlog, set(busiest[1:]))
 
 
+def test_the_realistic_backlog_has_random_keys_five_types_and_one_percent_failures() -> None:
+    jobs_of_keys = Counter(REALISTIC.keys_of_jobs()).values()
+    assert len(jobs_of_keys) > 1990
+    assert min(jobs_of_keys) < 5 < 15 < max(jobs_of_keys) < 30
+    assert len(set(REALISTIC.types_of_jobs()[:50])) == 5
+    failures = [sum(REALISTIC.fails(n, attempt) for n in range(20_000)) for attempt in (1, 2)]
+    assert failures == [198, 0]
+
+
 def test_a_steady_arrival_shows_waits_and_what_was_left() -> None:
     text = markdown({"steady/pgbaton": [Figures(150, 1, 2, 0.5, 3, 40)]})
     assert "| wait p50 3.0 ms, p99 40.0 ms, stopped after 50% of the jobs |" in text
@@ -86,7 +97,8 @@ def test_the_ratios_are_of_medians() -> None:
 @pytest.mark.proof
 def test_our_cells_run_and_pass_their_checks(capsys: pytest.CaptureFixture[str]) -> None:
     names = ["plain/pgbaton-task", "plain/pgbaton-singly", "one-key/pgbaton"]
-    names += ["one-key/bare-loop", "zipf/pgbaton", "steady/pgbaton"]
+    names += ["one-key/bare-loop", "zipf/pgbaton", "steady/pgbaton", "realistic/pgbaton"]
+    names += [f"{feature}/pgbaton" for feature in FEATURES]
     cells = f"^({'|'.join(names)})$"
     assert compare.main(["--cells", cells, "--runs", "1", "--scale", "0.01"]) == 0
     output = capsys.readouterr().out
