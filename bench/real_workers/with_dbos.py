@@ -57,21 +57,23 @@ class Dbos(System):
         backlog = trial.cell.backlog
         failed: set[int] = set()
 
-        @DBOS.step(retries_allowed=True, interval_seconds=0)
         def fail_once(i: int) -> None:
             if i not in failed:
                 failed.add(i)
                 raise PlannedFailure
 
+        step = DBOS.step(retries_allowed=True, interval_seconds=0)(fail_once)
+
         def add_workflow(name: str) -> None:
-            @DBOS.workflow(name=name)
             def handle(i: int) -> dict[str, int] | None:
                 if is_over.is_set():
                     threading.Event().wait()  # until the process exits
                 if backlog.fails(i, attempt=1):
-                    fail_once(i)
+                    step(i)
                 meter.handle(i)
                 return backlog.result(i)
+
+            DBOS.workflow(name=name)(handle)
 
         configure(trial.dsn)
         for name in backlog.type_names():
