@@ -29,7 +29,7 @@ from pgbaton._serde.arguments import (
     instant, integer, integers, interval, intervals, job_filter, job_list, json_value, json_values,
     key_paths, name_text, name_texts, result_value, result_values, text, texts, with_tenant
 )
-from pgbaton.models import Exchange, JobReport, JobState, OnExhausted, QueuePolicy, job_state
+lazy from pgbaton.models import Exchange, JobReport, JobState, OnExhausted, QueuePolicy, job_state
 """
 
 
@@ -38,7 +38,7 @@ def source(folder: str) -> str:
     ours = [one for one in functions().values() if one.folder == folder]
     return (
         f'"""The methods for functions/{folder}."""\n\n{IMPORTS}'
-        f"from pgbaton.models import {', '.join(models.returned_by())}\n"
+        f"lazy from pgbaton.models import {', '.join(models.returned_by())}\n"
         f"class {folder.title()}Calls(Caller):\n"
         '    """Each method converts its arguments, calls its function and reads the result."""\n'
         + "\n".join(_method(one) for one in ours if one.name not in rules.BY_HAND)

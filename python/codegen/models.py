@@ -8,9 +8,14 @@ from codegen import descriptions, rules
 from codegen.docstrings import docstring, in_python, wrapped
 from codegen.sql_files import Field, Function, SourceError, Type, functions, types
 
-HEAD = '''\
-"""The rows that the SQL functions return. Import them from `pgbaton.models`."""
+INDEX = '''\
+"""The rows that the SQL functions return. Import them from `pgbaton.models`.
 
+Dataclasses are slow to define, so a program loads only the modules whose rows it uses.
+"""
+
+'''
+IMPORTS = """\
 from __future__ import annotations
 
 from dataclasses import dataclass
@@ -19,7 +24,7 @@ from enum import StrEnum
 from typing import Any
 
 from pgbaton.models._tenants import tenant_of
-'''
+"""
 MODULE = '    __module__ = "pgbaton.models"\n\n'
 TENANT = '''
     @property
@@ -29,11 +34,25 @@ TENANT = '''
 '''
 
 
-def source() -> str:
+def sources() -> dict[str, str]:
+    """By module: the enums, the rows of each folder of functions, and the package's index."""
     used = {column.type for name in returned_by() for column in _row(name).columns}
-    enums = [_enum(kind) for kind in types().values() if kind.labels and kind.name in used]
-    bases_first = sorted(returned_by(), key=lambda name: (name in rules.BASES, name))
-    return "\n".join([HEAD, *enums, *map(_dataclass, bases_first)])
+    enums = {class_name(n): _enum(kind) for n, kind in types().items() if kind.labels and n in used}
+    classes = {"enums": enums}
+    for name in sorted(returned_by(), key=lambda name: (name in rules.BASES, name)):
+        folder = returned_by()[rules.BASES.get(name, name)][0].folder
+        classes.setdefault(folder, {})[name] = _dataclass(name)
+    imports = {
+        m: f"from pgbaton.models._rows.{m} import {', '.join(classes[m])}\n" for m in classes
+    }
+    index = INDEX + "".join(f"lazy {line}" for line in imports.values())
+    found = {"__init__": f"{index}__all__ = {sorted([*enums, *returned_by()])}\n"}
+    for module, texts in classes.items():
+        head = f'"""The rows of functions/{module}."""\n{IMPORTS}{imports["enums"]}'
+        if module == "enums":
+            head = f'"""The enums in rows."""\n{IMPORTS}'
+        found[module] = "\n".join([head, *texts.values()])
+    return found
 
 
 def class_name(sql_name: str) -> str:

@@ -10,7 +10,7 @@ from typing import Any, get_args, get_type_hints
 
 import typer
 
-from pgbaton.cli._app import COMMANDS, GROUPS, app, name_of
+from pgbaton.cli._app import COMMANDS, GROUPS, app, commands_of
 from pgbaton.cli._jobs import list_
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "cli.md"
@@ -30,28 +30,28 @@ def page(text: str) -> str:
 
 def reference() -> Iterator[str]:
     yield "### Job filter\n\nSeveral commands take these options. A job must match all of them.\n"
-    yield table(rows_of(list_, "pgbaton job", of_filter=True))
-    for command in COMMANDS:
-        yield from described(command, "pgbaton")
-    for group, (about, commands) in GROUPS.items():
+    yield table(rows_of(list_, ["job", "list"], of_filter=True))
+    for name, load in COMMANDS.items():
+        yield from described(load(), [name])
+    for group, (about, _) in GROUPS.items():
         yield f"### pgbaton {group}\n\n{about}\n"
-        for command in commands:
-            yield from described(command, f"pgbaton {group}", "####")
+        for name, command in commands_of(group).items():
+            yield from described(command, [group, name], "####")
 
 
-def described(command: Callable[..., None], program: str, level: str = "###") -> Iterator[str]:
-    yield f"{level} {program} {name_of(command)}\n\n{inspect.getdoc(command)}\n"
-    if rows := rows_of(command, program):
+def described(command: Callable[..., None], words: list[str], level: str = "###") -> Iterator[str]:
+    yield f"{level} pgbaton {' '.join(words)}\n\n{inspect.getdoc(command)}\n"
+    if rows := rows_of(command, words):
         yield table(rows)
     if hasattr(command, "filter_options"):
         yield "It also takes the [job filter](#job-filter).\n"
 
 
-def rows_of(command: Callable[..., None], program: str, of_filter: bool = False) -> list[str]:
+def rows_of(command: Callable[..., None], words: list[str], of_filter: bool = False) -> list[str]:
     """The rows of a command's own parameters, or of those that the job filter adds."""
     shared = getattr(command, "filter_options", ())
     hints = get_type_hints(command, include_extras=True)
-    names = spelled(f"{program} {name_of(command)}".split()[1:])
+    names = spelled(words)
     return [
         row(names[name], parameter, hints[name])
         for name, parameter in inspect.signature(command).parameters.items()

@@ -5,7 +5,9 @@ from pgbaton._runtime.system import startup as _startup
 
 _startup.guard_stop_signals()  # before the slow imports
 
-from pgbaton._serde.arguments import (
+from pgbaton._util import log_filter as _log_filter
+lazy import pgbaton.install  # noqa: F401 (so that `import pgbaton` is enough)
+lazy from pgbaton._serde.arguments import (
     DEFAULT,
     Default,
     Interval,
@@ -15,10 +17,9 @@ from pgbaton._serde.arguments import (
     Name,
     NewJob,
 )
-from pgbaton._serde.codec import CodecError
-from pgbaton._util import log_filter as _log_filter
-from pgbaton.client import AsyncClient, AsyncPool, Client, Pool
-from pgbaton.errors import (
+lazy from pgbaton._serde.codec import CodecError
+lazy from pgbaton.client import AsyncClient, AsyncPool, Client, Pool
+lazy from pgbaton.errors import (
     DuplicateJob,
     IncompatibleServer,
     InvalidState,
@@ -35,7 +36,7 @@ from pgbaton.errors import (
     UnknownJob,
     UnknownQueue,
 )
-from pgbaton.models import (
+lazy from pgbaton.models import (
     Alarm,
     AuditEntry,
     BlockedJob,
@@ -92,10 +93,10 @@ from pgbaton.models import (
     WorkerInfo,
     WorkerStats,
 )
-from pgbaton.results import JobHandle, JobNotCompleted
-from pgbaton.schedules import Schedule, scheduled_at
-from pgbaton.tasks import BadArguments, Codec, JobOptions, Task, task
-from pgbaton.worker import (
+lazy from pgbaton.results import JobHandle, JobNotCompleted
+lazy from pgbaton.schedules import Schedule, scheduled_at
+lazy from pgbaton.tasks import BadArguments, Codec, JobOptions, Task, task
+lazy from pgbaton.worker import (
     Cancelled,
     Counts,
     Fail,

@@ -12,7 +12,7 @@ from weakref import WeakSet
 from pgbaton._client.calls import Rows
 from pgbaton._client.protocol import ExchangeRow
 from pgbaton._serde import digits
-from pgbaton.models import ClaimedJob, JobOutcome
+lazy from pgbaton.models import ClaimedJob, JobOutcome
 
 type TextAt = Callable[[int, int], str]
 """The JSON text in a row and column."""

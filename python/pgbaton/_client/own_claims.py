@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import cast
 
 from pgbaton._serde.arguments import checked_ids
-from pgbaton.models import ClaimedJob
+lazy from pgbaton.models import ClaimedJob
 
 
 def job_id_and_token(job: int | ClaimedJob, lease_token: int | None) -> tuple[int, int | None]:

@@ -22,7 +22,7 @@ from pgbaton._serde.arguments import (
     wrong_type,
 )
 from pgbaton.errors import class_of
-from pgbaton.models import ClaimedJob, Exchange, JobReport, ReportedJob, _reader
+lazy from pgbaton.models import ClaimedJob, Exchange, JobReport, ReportedJob, _reader
 
 MAX_CLAIM = 100_000
 """The largest claim that the server accepts."""

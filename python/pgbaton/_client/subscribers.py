@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pgbaton.models import WorkerInfo
+lazy from pgbaton.models import WorkerInfo
 
 
 def job_types_by_queue(worker: WorkerInfo) -> dict[str | None, list[str | None]]:

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Any
 
-import psycopg
+lazy import psycopg
 
 MAX_QUOTED = 60
 _HAS_PASSWORD = re.compile(r"://[^/:]*:.*@|password\s*=", re.IGNORECASE | re.DOTALL)

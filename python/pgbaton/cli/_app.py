@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
-from typing import Annotated, Any
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Annotated, Any, cast
 
 import typer
 from typer.core import TyperCommand, TyperGroup
 
 from pgbaton._util.text import quoted
-from pgbaton.cli import (
+from pgbaton.cli._text import escape_on_stdout
+lazy from pgbaton.cli import (
     _database,
     _dead,
     _doctor,
@@ -27,8 +28,9 @@ from pgbaton.cli import (
     _watch,
     _workers,
 )
-from pgbaton.cli._errors import one_sentence_errors
-from pgbaton.cli._text import escape_on_stdout
+lazy from pgbaton.cli._errors import one_sentence_errors
+
+type Function = Callable[..., None]
 
 PANELS = {
     "For operators: find and fix problems": (
@@ -78,42 +80,72 @@ class _Command(TyperCommand):
 
 
 class _Group(TyperGroup):
+    """The program or one of GROUPS."""
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**options)
+        self.commands = cast(dict[str, Any], _Subcommands(self.name or ""))
+
     def get_params(self, ctx: Any) -> list[Any]:
         return _without_flag_types(super().get_params(ctx))
 
 
-class _Program(_Group):
-    def list_commands(self, ctx: Any) -> list[str]:
-        return sorted(super().list_commands(ctx), key=list(PANEL_OF).index)
+class _Subcommands(Mapping[str, Any]):
+    """Imports and builds a command when it is looked up, so that no run pays for the others."""
+
+    def __init__(self, group: str) -> None:
+        self._group = group
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(commands_of(self._group) if self._group else PANEL_OF)
+
+    def __len__(self) -> int:
+        return sum(1 for _ in self)
+
+    def __getitem__(self, name: str) -> Any:
+        holder = typer.Typer()
+        panel = None if self._group else PANEL_OF[name]
+        if panel and name in GROUPS:
+            group = typer.Typer(cls=_Group, help=GROUPS[name][0], no_args_is_help=True)
+            holder.add_typer(group, name=name, rich_help_panel=panel)
+        else:
+            function = COMMANDS[name]() if panel else commands_of(self._group)[name]
+            holder.command(name, cls=_Command, rich_help_panel=panel)(one_sentence_errors(function))
+        return typer.main.get_group(holder).commands[name]
 
 
-app = typer.Typer(cls=_Program, no_args_is_help=True, pretty_exceptions_enable=False)
-COMMANDS: list[Callable[..., None]] = [
-    _setup.version,
-    _setup.install,
-    _setup.upgrade,
-    _doctor.doctor,
-    _watch.stats,
-    _watch.blocked,
-    _watch.audit,
-    _top.top,
-    _report.report,
-    _enqueue.enqueue,
-    _workers.maintain,
-    _metrics.metrics,
-    _serve.serve,
-    _setup.spark_zip,
-    _setup.demo,
-]
-GROUPS: dict[str, tuple[str, list[Callable[..., None]]]] = {
-    "queue": ("Create and manage queues.", _queues.COMMANDS),
-    "job": ("Inspect and repair jobs.", _jobs.COMMANDS),
-    "key": ("Inspect keys and their jobs.", _keys.COMMANDS),
-    "dlq": ("Dead letters: jobs that have failed.", _dead.COMMANDS),
-    "schedule": ("Manage cron schedules.", _schedules.COMMANDS),
-    "worker": ("Start and list workers.", _workers.COMMANDS),
-    "db": ("A private database for development.", _database.COMMANDS),
+app = typer.Typer(cls=_Group, no_args_is_help=True, pretty_exceptions_enable=False)
+COMMANDS: dict[str, Callable[[], Function]] = {
+    "version": lambda: _setup.version,
+    "install": lambda: _setup.install,
+    "upgrade": lambda: _setup.upgrade,
+    "doctor": lambda: _doctor.doctor,
+    "stats": lambda: _watch.stats,
+    "blocked": lambda: _watch.blocked,
+    "audit": lambda: _watch.audit,
+    "top": lambda: _top.top,
+    "report": lambda: _report.report,
+    "enqueue": lambda: _enqueue.enqueue,
+    "maintain": lambda: _workers.maintain,
+    "metrics": lambda: _metrics.metrics,
+    "serve": lambda: _serve.serve,
+    "spark-zip": lambda: _setup.spark_zip,
+    "demo": lambda: _setup.demo,
 }
+GROUPS: dict[str, tuple[str, Callable[[], Sequence[Function]]]] = {
+    "queue": ("Create and manage queues.", lambda: _queues.COMMANDS),
+    "job": ("Inspect and repair jobs.", lambda: _jobs.COMMANDS),
+    "key": ("Inspect keys and their jobs.", lambda: _keys.COMMANDS),
+    "dlq": ("Dead letters: jobs that have failed.", lambda: _dead.COMMANDS),
+    "schedule": ("Manage cron schedules.", lambda: _schedules.COMMANDS),
+    "worker": ("Start and list workers.", lambda: _workers.COMMANDS),
+    "db": ("A private database for development.", lambda: _database.COMMANDS),
+}
+
+
+def commands_of(group: str) -> dict[str, Function]:
+    """By the functions' names, without the underscore that avoids hiding a builtin."""
+    return {one.__name__.rstrip("_").replace("_", "-"): one for one in GROUPS[group][1]()}
 
 
 def _print_version(wanted: bool) -> None:
@@ -140,22 +172,3 @@ def main(
     Name the database with --dsn after the command, or with PGBATON_DSN.
     """
     escape_on_stdout()
-
-
-def name_of(command: Callable[..., None]) -> str:
-    """The command name of a function, without the underscore that avoids hiding a builtin."""
-    return command.__name__.rstrip("_").replace("_", "-")
-
-
-def _add(to: typer.Typer, commands: list[Callable[..., None]]) -> None:
-    for command in commands:
-        name = name_of(command)
-        panel = PANEL_OF[name] if to is app else None
-        to.command(name, cls=_Command, rich_help_panel=panel)(one_sentence_errors(command))
-
-
-_add(app, COMMANDS)
-for _name, (_help, _commands) in GROUPS.items():
-    _group = typer.Typer(cls=_Group, help=_help, no_args_is_help=True)
-    _add(_group, _commands)
-    app.add_typer(_group, name=_name, rich_help_panel=PANEL_OF[_name])

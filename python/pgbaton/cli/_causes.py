@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from pgbaton._util.text import printable
 from pgbaton.cli._actions import command_of
 from pgbaton.cli._text import duration, one_line, when
-from pgbaton.models import WaitCause
+lazy from pgbaton.models import WaitCause
 
 EVENTS = {"failed", "finished", "expired", "missed deadline"}
 """The kinds whose `since` is when something happened, and not the start of a wait."""

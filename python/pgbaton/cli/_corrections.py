@@ -9,7 +9,7 @@ from pgbaton._util.text import printable, printable_json, suggested
 from pgbaton.cli._io import client_of, print_done
 from pgbaton.cli._payload import read_json
 from pgbaton.cli._text import when
-from pgbaton.models import PayloadChange
+lazy from pgbaton.models import PayloadChange
 
 
 def retry_corrected(

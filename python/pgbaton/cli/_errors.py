@@ -5,28 +5,30 @@ from __future__ import annotations
 import errno
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import wraps
+from functools import cache, wraps
 from typing import NoReturn
 
 import psycopg
 import typer
-from rich.console import Console
+lazy from rich.console import Console
 
 from pgbaton._assemble import SourceError
 from pgbaton._connection.dsn import resolve
 from pgbaton._util.extras import MissingExtra
 from pgbaton._util.text import printable, sentence
 from pgbaton.cli._hints import NO_DATABASE, hint_of
-from pgbaton.embedded import ServerError
 from pgbaton.install import InstallError
+lazy from pgbaton.embedded import ServerError
 
 FAILED = 1
 USAGE = 2
 UNHEALTHY = 3
 
-EXPECTED = (InstallError, MissingExtra, OSError, ServerError, SourceError, ValueError)
 
-notes = Console(stderr=True, highlight=False, markup=False, emoji=False, soft_wrap=True)
+@cache
+def notes() -> Console:
+    """The stderr console."""
+    return Console(stderr=True, highlight=False, markup=False, emoji=False, soft_wrap=True)
 
 
 def one_sentence_errors[**P](command: Callable[P, None]) -> Callable[P, None]:
@@ -41,13 +43,13 @@ def one_sentence_errors[**P](command: Callable[P, None]) -> Callable[P, None]:
         except typer.BadParameter as error:
             error.message = printable(error.message)
             raise
-        except BrokenPipeError:  # the reader closed the pipe, as `head` does
+        except typer.Exit, BrokenPipeError:  # the reader may close the pipe, as `head` does
             raise
         except psycopg.Error as error:
             is_lost = isinstance(error, psycopg.OperationalError) and error.sqlstate is None
             is_unnamed = is_lost and kwargs.get("dsn") == ""
             fail(sentence(error), NO_DATABASE if is_unnamed else hint_of(error))
-        except EXPECTED as error:
+        except (InstallError, MissingExtra, OSError, ServerError, SourceError, ValueError) as error:
             fail(str(error))
 
     return run
@@ -74,7 +76,7 @@ def fail(message: str, hint: str | None = None, code: int = FAILED) -> NoReturn:
 
 def say(message: str, style: str | None = None) -> None:
     """Prints a note to stderr; stdout is reserved for results."""
-    notes.print(printable(message), style=style)
+    notes().print(printable(message), style=style)
 
 
 @contextmanager

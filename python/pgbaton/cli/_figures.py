@@ -15,7 +15,7 @@ from pgbaton.cli._comparison import Compared, side_by_side, stacked
 from pgbaton.cli._errors import say
 from pgbaton.cli._io import AsJson, Dsn, client_of, is_for_people, out, print_json
 from pgbaton.cli._text import duration, seconds
-from pgbaton.models import JobTypeStats, WorkerStats
+lazy from pgbaton.models import JobTypeStats, WorkerStats
 
 type Row = JobTypeStats | WorkerStats
 MAX_ROWS = 10_000

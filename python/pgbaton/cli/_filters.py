@@ -21,8 +21,8 @@ from pgbaton.cli._io import confirm, instant, print_done, progress
 from pgbaton.cli._payload import parse
 from pgbaton.cli._states import states_named
 from pgbaton.client import Client
-from pgbaton.models import FoundJobs, JobActions
 from pgbaton.models._tenants import DEFAULT_TENANT
+lazy from pgbaton.models import FoundJobs, JobActions
 
 JSON_STARTS = ("{", "[", '"')
 

@@ -14,7 +14,7 @@ from pgbaton.cli._errors import say
 from pgbaton.cli._throttling import slow_down
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted
-from pgbaton.models import JobState, ListedJob
+lazy from pgbaton.models import JobState, ListedJob
 
 MAX_SEARCH_CALLS = 20
 MAX_JOBS = 500

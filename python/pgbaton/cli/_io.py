@@ -13,10 +13,16 @@ from typing import Annotated, Any
 import psycopg
 import typer
 from psycopg.conninfo import make_conninfo
-from rich.console import Console
-from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
-from rich.table import Table
-from rich.text import Text
+lazy from rich.console import Console
+lazy from rich.progress import (
+    BarColumn,
+    MofNCompleteColumn,
+    Progress,
+    TextColumn,
+    TimeRemainingColumn,
+)
+lazy from rich.table import Table
+lazy from rich.text import Text
 
 from pgbaton._client.calls import JsonTextLoader
 from pgbaton._connection.dsn import resolve
@@ -24,9 +30,9 @@ from pgbaton._serde.json_text import JsonText, pretty, read, write
 from pgbaton._util.text import plain, printable, printable_json, printable_lines, quoted
 from pgbaton.cli._errors import FAILED, USAGE, fail, notes, say
 from pgbaton.cli._states import state_name
-from pgbaton.cli._table import print_table
 from pgbaton.cli._text import Count, shown
 from pgbaton.client import Client
+lazy from pgbaton.cli._table import print_table
 
 
 def _queue_names(incomplete: str) -> list[str]:
@@ -233,9 +239,9 @@ def progress() -> Progress:
         BarColumn(),
         MofNCompleteColumn(),
         TimeRemainingColumn(),
-        console=notes,
+        console=notes(),
         transient=True,
-        disable=not notes.is_terminal,
+        disable=not notes().is_terminal,
     )
 
 

@@ -16,7 +16,7 @@ from pgbaton.cli._errors import say
 from pgbaton.cli._io import AsJson, Dsn, Queue, TextClient, client_of, print_json, print_rows
 from pgbaton.cli._text import Count
 from pgbaton.errors import UnknownJob
-from pgbaton.models import WaitCause
+lazy from pgbaton.models import WaitCause
 
 COLUMNS = ["id", "state", "resolution", "job_type", "attempt", "ended_at", "error_message"]
 FINISHED = ["completed", "stopped", "unscheduled", "unknown_stopped", "given_up", "failed"]

@@ -30,7 +30,7 @@ from pgbaton.cli._tenants import tenants
 from pgbaton.cli._text import seconds
 from pgbaton.client import Client
 from pgbaton.errors import UnknownQueue
-from pgbaton.models import OnExhausted, QueueHistoryPoint, QueueInfo, QueuePolicy
+lazy from pgbaton.models import OnExhausted, QueueHistoryPoint, QueueInfo, QueuePolicy
 
 SETTINGS = (
     "policy", "on_exhausted", "max_attempts", "retry_delay", "retry_backoff", "retry_delay_max",

@@ -21,7 +21,7 @@ from pgbaton.cli._states import state_name
 from pgbaton.cli._text import duration
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted
-from pgbaton.models import LiveStat
+lazy from pgbaton.models import LiveStat
 
 MAX_ROWS = 200
 STYLE = """

@@ -24,7 +24,7 @@ from pgbaton.cli._io import (
 from pgbaton.cli._payload import read_json
 from pgbaton.cli._setting_options import readable
 from pgbaton.cli._text import when
-from pgbaton.models import ScheduleInfo
+lazy from pgbaton.models import ScheduleInfo
 
 Name = Annotated[str, typer.Argument(help="Name of the schedule.")]
 

@@ -20,7 +20,7 @@ from pgbaton.cli._states import state_name
 from pgbaton.cli._text import duration, number, one_line, when
 from pgbaton.client import Client
 from pgbaton.errors import NotPermitted
-from pgbaton.models import BlockedKey, JobTotal, LiveStat, SlotUsage, WorkerInfo
+lazy from pgbaton.models import BlockedKey, JobTotal, LiveStat, SlotUsage, WorkerInfo
 
 RATE_OVER = timedelta(minutes=1)
 QUEUE_COLUMNS = [

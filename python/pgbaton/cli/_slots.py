@@ -7,7 +7,7 @@ from rich.text import Text
 from pgbaton._util.text import printable
 from pgbaton.cli._text import duration, one_line
 from pgbaton.client import Client
-from pgbaton.models import SlotUsage
+lazy from pgbaton.models import SlotUsage
 
 MAX_LINES = 3
 

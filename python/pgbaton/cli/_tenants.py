@@ -25,7 +25,7 @@ from pgbaton.cli._io import (
 from pgbaton.cli._setting_options import Reset, argument_names, readable
 from pgbaton.cli._text import Count, duration, when
 from pgbaton.client import Client
-from pgbaton.models import QueueInfo, TenantInfo
+lazy from pgbaton.models import QueueInfo, TenantInfo
 
 FAILURES = ["snoozed", "retrying", "failed"]
 COLUMNS = ["name", "backlog", "ready", "running", "limits", "held_by", "until", *FAILURES]

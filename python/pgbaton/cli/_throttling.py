@@ -9,7 +9,7 @@ from contextlib import suppress
 from pgbaton.cli._actions import command_of
 from pgbaton.client import Client
 from pgbaton.errors import UnknownJob
-from pgbaton.models import ListedJob, WaitCause
+lazy from pgbaton.models import ListedJob, WaitCause
 
 MAX_ERRORS = 20
 

@@ -26,7 +26,7 @@ from pgbaton._connection.transient import is_conflict, is_transient
 from pgbaton._runtime.system.restart import restart, run_reloading
 from pgbaton._runtime.system.startup import is_service
 from pgbaton._util.text import printable, quoted, sentence
-from pgbaton.cli._errors import FAILED, fail, hint_at_database, say
+from pgbaton.cli._errors import FAILED, fail, hint_at_database, notes, say
 from pgbaton.cli._figures import stats
 from pgbaton.cli._filters import jobs_text
 from pgbaton.cli._io import (
@@ -149,6 +149,9 @@ def load_worker(name: str) -> Worker:
     module_name, _, attribute = name.partition(":")
     if not module_name or not attribute:
         raise typer.BadParameter(f"{quoted(name)} is not module:worker")
+    from pgbaton.worker import Worker
+
+    notes()  # this and the worker import modules that a file in the directory could hide
     sys.path.insert(0, "")
     try:
         module = importlib.import_module(module_name)
@@ -161,8 +164,6 @@ def load_worker(name: str) -> Worker:
         broken(module_name)
     except Exception:
         broken(module_name)
-    from pgbaton.worker import Worker  # other commands need no event loop
-
     found = getattr(module, attribute, None)
     if not isinstance(found, Worker):
         fail(f"{name} is {'missing' if found is None else type(found).__name__}, not a Worker")

@@ -15,7 +15,7 @@ from typing import Any, Literal, get_args, get_type_hints
 
 import psycopg
 
-from pgbaton.models._rows import (
+lazy from pgbaton.models._rows import (
     Alarm,
     AuditEntry,
     BlockedJob,

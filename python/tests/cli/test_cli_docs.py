@@ -10,7 +10,7 @@ import pytest
 from commands import Command
 
 from pgbaton import _assemble
-from pgbaton.cli._app import COMMANDS, GROUPS
+from pgbaton.cli._app import COMMANDS, GROUPS, commands_of
 
 pytestmark = pytest.mark.slow
 
@@ -35,10 +35,10 @@ def test_the_page_is_up_to_date(generator: ModuleType) -> None:
 
 
 def test_every_command_has_help(run: Command) -> None:
-    words = [[c] for c in COMMANDS] + [[g, c] for g, (_, part) in GROUPS.items() for c in part]
-    for *group, command in words:
-        name = command.__name__.rstrip("_").replace("_", "-")
-        said = run.out(*group, name, "--help")
+    commands = [(name, load()) for name, load in COMMANDS.items()]
+    commands += [(group, *one) for group in GROUPS for one in commands_of(group).items()]
+    for *words, command in commands:
+        said = run.out(*words, "--help")
         assert str(command.__doc__).split(".")[0][:40] in said
 
 

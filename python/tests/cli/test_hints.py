@@ -12,7 +12,7 @@ from commands import Command
 
 from pgbaton import Client, _assemble
 from pgbaton.cli import _hints
-from pgbaton.cli._app import COMMANDS, GROUPS, name_of
+from pgbaton.cli._app import COMMANDS, GROUPS, commands_of
 
 pytestmark = pytest.mark.slow
 
@@ -27,9 +27,7 @@ ONLY_SQL = {
 }
 HINT = re.compile(r"hint = (.*?);\n", re.DOTALL)
 TEXT = re.compile(r"'((?:[^']|'')*)'")
-PROGRAMS = [name_of(c) for c in COMMANDS] + [
-    f"{group} {name_of(command)}" for group, (_, commands) in GROUPS.items() for command in commands
-]
+PROGRAMS = [*COMMANDS, *(f"{group} {name}" for group in GROUPS for name in commands_of(group))]
 
 
 def hints() -> list[str]:

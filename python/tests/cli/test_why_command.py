@@ -6,7 +6,7 @@ import shlex
 import pytest
 from commands import fail_one
 
-from pgbaton.cli._app import COMMANDS, GROUPS, PANEL_OF, name_of
+from pgbaton.cli._app import COMMANDS, GROUPS, PANEL_OF
 
 
 def commands_in(text):
@@ -82,7 +82,7 @@ def test_a_long_cause_selects_its_jobs(run, client):
 
 
 def test_help_groups_all_commands_and_says_where_to_start(run):
-    assert PANEL_OF.keys() == {*map(name_of, COMMANDS), *GROUPS}
+    assert PANEL_OF.keys() == {*COMMANDS, *GROUPS}
     said = run.out("--help")
     assert said.index("PGBATON_DSN") < said.index("For operators") < said.index("spark-zip")
     assert "bool" not in said + run.out("job", "--help") + run.out("job", "why", "--help")

@@ -58,7 +58,8 @@ def test_a_new_argument_and_a_new_column_need_no_edit_of_the_client(tree: Path) 
     assert "within: Interval | None = None" in shown
     assert "within (Interval): how far ahead. Default 1 day." in shown
     assert "within=interval(within)" in shown
-    assert '"""until then."""' in (tree / "python/pgbaton/models/_rows.py").read_text("utf-8")
+    rows = (tree / "python/pgbaton/models/_rows/operator.py").read_text("utf-8")
+    assert '"""until then."""' in rows
 
 
 @pytest.mark.slow

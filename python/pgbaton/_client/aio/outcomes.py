@@ -9,7 +9,7 @@ from datetime import timedelta
 
 from pgbaton._client.aio.caller import Caller
 from pgbaton._serde.arguments import Argument, check_duration, checked_ids, integers, interval, text
-from pgbaton.models import JobOutcome
+lazy from pgbaton.models import JobOutcome
 
 
 class OutcomeCalls(Caller):

@@ -17,7 +17,7 @@ from pgbaton._serde.arguments import (
     text,
     wrong_type,
 )
-from pgbaton.models import FoundJobs, JobActions
+lazy from pgbaton.models import FoundJobs, JobActions
 
 READ_STEP = 10_000
 WRITE_STEP = 500

@@ -19,7 +19,7 @@ from pgbaton._serde.arguments import (
     text,
     texts,
 )
-from pgbaton.models import (
+lazy from pgbaton.models import (
     Alarm,
     FailureCause,
     Finding,

@@ -30,7 +30,7 @@ from pgbaton._serde.arguments import (
     text,
     texts,
 )
-from pgbaton.models import (
+lazy from pgbaton.models import (
     AuditEntry,
     BlockedJob,
     BlockedKey,

@@ -34,7 +34,7 @@ from pgbaton._serde.arguments import (
     texts,
     with_tenant,
 )
-from pgbaton.models import (
+lazy from pgbaton.models import (
     EnqueueOutcome,
     SubscriptionInfo,
 )
