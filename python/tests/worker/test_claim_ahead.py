@@ -201,6 +201,23 @@ def test_a_retry_waits_only_if_its_task_allows_two_more(dsn, client, max_attempt
     assert (max(tokens.values()) > 1) == waits
 
 
+@pytest.mark.usefixtures("patient")
+def test_a_worker_asks_ahead_only_after_jobs_that_may_wait(dsn, client, monkeypatch) -> None:
+    asked, note_claim = [], Pace.note_claim
+
+    def record(pace: Pace, free: int, wanted: int, jobs: int) -> None:
+        asked.extend([wanted] * jobs)
+        note_claim(pace, free, wanted, jobs)
+
+    monkeypatch.setattr(Pace, "note_claim", record)
+    client.enqueue_jobs("mail", [{"max_attempts": 1}] * 200 + [{}] * 200)
+    worker = Worker(dsn)
+    worker.handler("mail")(lambda job: None)
+    assert worker.run(burst=True).completed == 400
+    assert not any(asked[:200])
+    assert any(asked[200:230])
+
+
 @pytest.mark.parametrize(("seconds", "window"), [(0.0001, 200), (0.02, 10), (0.05, 0)])
 def test_the_window_follows_the_speed_of_handlers(seconds: float, window: int) -> None:
     pace = Pace(Worker()._settings, True)

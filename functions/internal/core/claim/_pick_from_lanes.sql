@@ -77,9 +77,10 @@ begin
             end loop;
         else
             -- An index scan reads all matching entries of a page, although a few are enough. So try a short range
-            -- first, allowing about 64 positions for a span, and then the rest.
+            -- first, allowing for the watermark's lag and about 64 positions for a span, and then the rest.
             v_until := case
-                when v_lanes.heads[v_first] = v_scan_start and not is_sparse then v_scan_start + 64 * (32 + v_missing)
+                when v_lanes.heads[v_first] = v_scan_start and not is_sparse
+                    then v_scan_start + v_step + 64 * (16 + v_missing)
                 else v_no_bound
             end;
         end if;
@@ -157,7 +158,7 @@ begin
 
     jobs := batch_size - v_missing;
     if cardinality(v_keys) > 1 then
-        has_repeated_key := cardinality(v_keys) > (select count(distinct k.key) from unnest(v_keys) as k (key));
+        has_repeated_key := cardinality(v_keys) > cardinality(array(select distinct unnest(v_keys)));
     end if;
 end;
 $$;

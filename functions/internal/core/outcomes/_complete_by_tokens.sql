@@ -10,8 +10,8 @@ language plpgsql volatile
 as $$
 declare
     v_ids bigint[];
-    v_tokens bigint[];
-    v_results jsonb[];
+    v_tokens bigint[] := lease_tokens;
+    v_results jsonb[] := results;
     v_spans pgbaton.span[];
     v_done pgbaton.span[];
     v_left bigint[] := job_ids;
@@ -31,12 +31,17 @@ begin
                 return outcomes;
             end if;
         end if;
-        select array_agg(c.id), array_agg(c.token), array_agg(c.result) filter (where results is not null)
-        into v_ids, v_tokens, v_results
-        from (
-            select distinct on (1) unnest(job_ids) as id, unnest(lease_tokens) as token, unnest(results) as result
-            order by 1
-        ) as c;
+        v_ids := job_ids;
+        for v_index in 1 .. cardinality(job_ids) loop  -- a Worker sends them sorted, and this is cheaper than to sort
+            continue when job_ids[v_index] > coalesce(job_ids[v_index - 1], 0);
+            select array_agg(c.id), array_agg(c.token), array_agg(c.result) filter (where results is not null)
+            into v_ids, v_tokens, v_results
+            from (
+                select distinct on (1) unnest(job_ids) as id, unnest(lease_tokens) as token, unnest(results) as result
+                order by 1
+            ) as c;
+            exit;
+        end loop;
     end if;
     if cardinality(v_ids) = cardinality(job_ids) and pgbaton._first_key_batch_token() > all (v_tokens)
         and pgbaton._allowed_queues('work') is null

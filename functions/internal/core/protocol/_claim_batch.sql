@@ -11,7 +11,7 @@ create or replace function pgbaton._claim_batch(
 language plpgsql volatile
 as $$
 declare
-    v_parent_ids constant bigint[] := pgbaton._unsettled_parents(pgbaton._event_floor());
+    v_parent_ids bigint[];
     v_claim record;
     v_found record;
     v_queues pgbaton.queue_set;
@@ -21,6 +21,8 @@ begin
     if filter.queue_names = '{}' then
         wait := '30 seconds';
         return;
+    elsif pgbaton._has_dependencies_or_limits() then
+        v_parent_ids := pgbaton._unsettled_parents(pgbaton._event_floor());
     end if;
     v_found := pgbaton._queues_to_claim(filter.queue_names);
     v_queues := row(v_found.ids, v_found.plain_ids, v_found.limited_ids, v_found.lease);
@@ -31,10 +33,10 @@ begin
         case when cardinality(v_queues.ids) = cardinality(filter.queue_names) then lanes end
     ));
     wait := '0';
+    if v_claim.jobs = batch_size then
+        null;  -- a branch of its own, since PL/pgSQL prepares all of a condition that it reaches
     -- New parents mean that this claim passed a cancellation on, and the next one continues the cascade.
-    if v_claim.jobs is distinct from batch_size
-        and pgbaton._unsettled_parents(pgbaton._event_floor()) <@ v_parent_ids
-    then
+    elsif pgbaton._unsettled_parents(pgbaton._event_floor()) <@ coalesce(v_parent_ids, '{}') then
         v_poll := pgbaton._poll_delay(worker_id, v_queues, filter, pgbaton._now(), '30 seconds');
         if v_claim.jobs is null and v_poll.wait = '0' then  -- the jobs are locked, or it has yielded their limit
             wait := '0.05 seconds';
@@ -58,9 +60,9 @@ begin
     end if;
     if key_batch_size > 1 then
         v_reserved := pgbaton._build_key_batches(v_claim.spans, filter, key_batch_size - 1);
-    end if;
-    if v_reserved is not null then
-        v_claim := pgbaton._merge_reserved_spans(v_claim.spans, v_reserved);
+        if v_reserved is not null then
+            v_claim := pgbaton._merge_reserved_spans(v_claim.spans, v_reserved);
+        end if;
     end if;
     spans := v_claim.spans;
     jobs := v_claim.jobs;

@@ -10,7 +10,6 @@ as $$
 declare
     v_allowed integer[];
     v_text text;  -- null unless the list is worth remembering
-    v_ids integer[];
     v_entry jsonb;
     v_names text[];
     v_types text[];
@@ -47,8 +46,7 @@ begin
         v_types := array_append(v_types, v_entry ->> 'job_type');
     end loop;
     if v_allowed is null then
-        select coalesce(array_agg(q.name), '{}'), array_agg(q.id) into filter.queue_names, v_ids
-        from pgbaton.queue as q where q.name = any (v_names);
+        filter.queue_names := array(select q.name from pgbaton.queue as q where q.name = any (v_names));
     else
         filter.queue_names := array(
             select q.name from pgbaton.queue as q
@@ -86,7 +84,10 @@ begin
     end if;
     if v_text is not null and filter.queue_names is not null and filter.unavailable is null then
         perform
-            set_config('pgbaton.filter_source', v_text, false), set_config('pgbaton.filter_ids', v_ids::text, false),
+            set_config('pgbaton.filter_source', v_text, false),
+            set_config('pgbaton.filter_ids', array(
+                select q.id from pgbaton.queue as q where q.name = any (filter.queue_names)
+            )::text, false),
             set_config('pgbaton.filter_queues', filter.queue_names::text, false),
             set_config('pgbaton.filter_types', coalesce(filter.job_types::text, ''), false),
             set_config('pgbaton.filter_types_by_queue', coalesce(filter.types_by_queue::text, ''), false);

@@ -64,6 +64,10 @@ class Pace:
             elif self._skip:
                 self._skip -= 1
 
+    def skip_request(self) -> None:
+        """The next jobs probably may not wait, and the server would claim them twice to see it."""
+        self._step = 0
+
     def note_busy(self) -> None:
         """A handler starts while none is running."""
         self._since = time.monotonic()

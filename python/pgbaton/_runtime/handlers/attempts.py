@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from pgbaton._runtime.jobs.run import Run
+from pgbaton.models import ClaimedJob
 
 SPARE_ATTEMPTS = 2
 """A job with fewer after this one must not be claimed ahead; see `_prefetchable_jobs`."""
@@ -43,7 +44,6 @@ def note_adopted(runs: Sequence[Run], limits: Sequence[int]) -> None:
             object.__setattr__(run.job, "max_attempts", most)
 
 
-def may_wait(run: Run) -> bool:
-    """Whether a job that was claimed ahead may stay so once it has its task's limit."""
-    most = run.task_attempts
-    return most is None or most >= run.job.attempt + SPARE_ATTEMPTS
+def may_wait(job: ClaimedJob, max_attempts: int | None) -> bool:
+    """Whether this limit leaves a job enough attempts to wait for a slot."""
+    return max_attempts is None or max_attempts >= job.attempt + SPARE_ATTEMPTS

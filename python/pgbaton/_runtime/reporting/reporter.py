@@ -77,6 +77,7 @@ class Reporter:
         plain: list[Pending] = []
         for one in sent:
             (plain if type(one[2]) is Completed and one[1].progress is None else own).append(one)
+        plain.sort(key=lambda one: one[1].job.id)  # saves the server a statement
         return own, plain
 
     def results(self, plain: Sequence[Pending]) -> list[JsonText | None] | None:
