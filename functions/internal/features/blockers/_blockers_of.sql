@@ -1,8 +1,10 @@
 -- The jobs that must finish before a job can run: its unsettled parents, the holder of its key, and the nearest job
--- ahead of it in its key that has dependencies of its own, within 10,000 spans.
+-- ahead of it in its key that has dependencies of its own, within 10,000 spans. With the default estimate of its rows,
+-- each recursion over it would begin by clearing a hash table of megabytes.
 create or replace function pgbaton._blockers_of(job_id bigint)
 returns table (blocker_id bigint, is_parent boolean)
 language plpgsql volatile
+rows 2
 as $$
 declare
     v_span constant pgbaton.span := pgbaton._live_span(job_id);
