@@ -7,35 +7,41 @@ returns void
 language plpgsql volatile
 as $$
 declare
-    v_id record;
-    v_predecessor_id bigint;
+    v_has_dependencies constant boolean := pgbaton._has_dependencies_or_limits();
+    v_ids record;  -- as parallel arrays
 begin
-    for v_id in
-        select d.address, d.job_id, l.queue_id, l.job_type, l.tags
-        from unnest(job_ids) as i (id)
-        cross join lateral (select j.lane_id from pgbaton.job as j where j.id = i.id offset 0) as j
-        cross join lateral (
-            select n.queue_id, n.job_type, n.tags from pgbaton.lane as n where n.id = j.lane_id offset 0
-        ) as l
-        cross join lateral (
-            select n.ctid as address, n.job_id from pgbaton.dedup as n
-            where n.queue_id = l.queue_id and n.job_id = i.id
-            for update skip locked
-        ) as d
-    loop
-        if pgbaton._has_dependencies_or_limits() then
-            select max(p.id) into v_predecessor_id from pgbaton._awaited_predecessors(v_id.job_id) as p
-            where (select q.policy from pgbaton.queue as q where q.id = v_id.queue_id) not in ('short', 'stately');
-        end if;
-        if v_predecessor_id is not null then
-            update pgbaton.dedup as d set job_id = v_predecessor_id where d.ctid = v_id.address;
-        elsif pgbaton._frees_dedup_id(v_id.job_id) or pgbaton._state_of(v_id.job_id) is null then
-            delete from pgbaton.dedup as d where d.ctid = v_id.address;
-        else
-            update pgbaton.dedup as d
-            set erased_job_type = v_id.job_type, erased_tenant = pgbaton._tenant_of(v_id.tags)
-            where d.ctid = v_id.address;
-        end if;
-    end loop;
+    select
+        array_agg(d.address) as addresses, array_agg(p.id) as predecessor_ids, array_agg(l.job_type) as job_types,
+        array_agg(pgbaton._tenant_of(l.tags)) as tenants,
+        array_agg(d.address) filter (where case
+            when p.id is not null then false
+            when exists (select from pgbaton.job_history as h where pgbaton._covers(h.lo, h.hi, d.job_id) offset 0)
+                then pgbaton._frees_dedup_id(d.job_id)
+            else true
+        end) as free_addresses
+    into v_ids
+    from unnest(job_ids) as i (id)
+    cross join lateral (select j.lane_id from pgbaton.job as j where j.id = i.id offset 0) as j
+    cross join lateral (
+        select n.queue_id, n.job_type, n.tags from pgbaton.lane as n where n.id = j.lane_id offset 0
+    ) as l
+    cross join lateral (
+        select n.ctid as address, n.job_id from pgbaton.dedup as n
+        where n.queue_id = l.queue_id and n.job_id = i.id
+        for update skip locked
+    ) as d
+    cross join lateral (
+        select max(n.id) as id from pgbaton._awaited_predecessors(d.job_id) as n
+        where v_has_dependencies
+            and (select q.policy from pgbaton.queue as q where q.id = l.queue_id) not in ('short', 'stately')
+    ) as p;
+    delete from pgbaton.dedup as d where d.ctid = any (v_ids.free_addresses);
+    update pgbaton.dedup as d
+    set job_id = coalesce(u.predecessor_id, d.job_id),
+        erased_job_type = case when u.predecessor_id is null then u.job_type end,
+        erased_tenant = case when u.predecessor_id is null then u.tenant end
+    from unnest(v_ids.addresses, v_ids.predecessor_ids, v_ids.job_types, v_ids.tenants)
+        as u (address, predecessor_id, job_type, tenant)
+    where d.ctid = u.address;
 end;
 $$;
