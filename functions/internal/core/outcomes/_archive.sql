@@ -47,7 +47,8 @@ begin
             delete from pgbaton.job_wait as w where (w.child_id, w.level, w.no) in (
                 select n.child_id, n.level, n.no from pgbaton.job_wait as n
                 where n.child_id = any (array(
-                    select s.lo from unnest(spans) as s where pgbaton._waits_for_parents(s.run_at)
+                    select generate_series(s.lo, s.hi) from unnest(spans) as s
+                    where pgbaton._waits_for_parents(s.run_at)
                 ))
                     and (n.blocked_at is not null) is true
                 for update skip locked
