@@ -54,8 +54,8 @@ begin
     perform pgbaton._check_max_rows('max_rows', max_rows, case when dry_run then 10000 else 1000 end);
     select f.job_ids, f.next_after into v_job_ids, next_after
     from pgbaton._action_page(v_filter, v_queue_ids, max_rows, after) as f;
-    if action not in ('retry', 'skip', 'requeue') then
-        v_job_ids := array(select unnest(v_job_ids) order by 1);  -- the lock order
+    if action <> 'requeue' then  -- copies keep the order in which the jobs failed
+        v_job_ids := array(select unnest(v_job_ids) order by 1);
     end if;
     done := cardinality(v_job_ids);
     if dry_run is not true and done > 0 then

@@ -15,7 +15,6 @@ declare
         v_info.queue, job_id, array['failed']::pgbaton.job_state[], 'delete_dead_job'
     );
 begin
-    perform pgbaton._archive(array[v_span], 'failed', 'deleted');
-    perform pgbaton._audit('delete_dead_job', v_info.queue, job_id, v_span.singleton_key, null);
+    perform pgbaton._discard_spans(array[v_span], 'delete_dead_job', null);
 end;
 $$;

@@ -17,15 +17,6 @@ declare
         array['failed', 'waiting', 'pending', 'retry', 'unknown_retry']::pgbaton.job_state[], 'delete_job'
     );
 begin
-    perform pgbaton._archive(
-        array[v_span],
-        case
-            when v_span.state = 'failed' then 'failed'::pgbaton.job_state
-            when v_span.state in ('waiting', 'pending') and v_span.claimed_at is null then 'unscheduled'
-            else 'stopped'
-        end,
-        'deleted'
-    );
-    perform pgbaton._audit('delete_job', queue, job_id, v_span.singleton_key, null);
+    perform pgbaton._discard_spans(array[v_span], 'delete_job', null);
 end;
 $$;

@@ -25,6 +25,6 @@ begin
     end if;
     v_span := pgbaton._detach_operator_job(queue, job_id, array['failed']::pgbaton.job_state[], 'retry_job');
     perform pgbaton._retry_failed_job(v_span, extra_attempts);
-    perform pgbaton._audit('retry_job', queue, job_id, v_span.singleton_key, null);
+    perform pgbaton._audit_spans('retry_job', array[v_span], null);
 end;
 $$;

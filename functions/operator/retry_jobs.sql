@@ -17,9 +17,7 @@ as $$
 declare
     v_queue constant pgbaton.queue := pgbaton._require_queue(queue);
     v_job_ids bigint[];
-    v_job_id bigint;
     v_extra_attempts integer;
-    v_retried bigint[];
 begin
     perform pgbaton._require_action(v_queue, 'operate');
     perform pgbaton._check_filter(filter, array[
@@ -27,12 +25,13 @@ begin
     ]);
     v_extra_attempts := coalesce((filter ->> 'extra_attempts')::integer, 1);
     -- Omits jobs that another transaction retries concurrently.
-    v_job_ids := pgbaton._lock_failed_jobs(pgbaton._dead_job_ids(v_queue.id, filter), false);
+    v_job_ids := pgbaton._lock_dead_letters(pgbaton._dead_job_ids(v_queue.id, filter));
     v_job_ids := pgbaton._without_superseded(v_job_ids, is_in_place => true);
-    v_retried := pgbaton._retry_jobs(v_queue.name, v_job_ids, v_extra_attempts);
-    for v_job_id in select unnest(v_job_ids) except select unnest(v_retried) order by 1 loop
-        perform pgbaton.retry_job(queue, v_job_id, v_extra_attempts);
-    end loop;
+    if pgbaton._revive_jobs(v_job_ids, true, v_extra_attempts) < cardinality(v_job_ids) then
+        -- Raises the reason for the first job that was omitted.
+        perform pgbaton.retry_job(queue, i.id, v_extra_attempts)
+        from unnest(pgbaton._lock_dead_letters(v_job_ids)) as i (id);
+    end if;
     return cardinality(v_job_ids);
 end;
 $$;

@@ -15,7 +15,6 @@ declare
         queue, job_id, array['failed']::pgbaton.job_state[], 'skip_job'
     );
 begin
-    perform pgbaton._archive(array[v_span], 'failed', 'skipped');
-    perform pgbaton._audit('skip_job', queue, job_id, v_span.singleton_key, reason);
+    perform pgbaton._discard_spans(array[v_span], 'skip_job', reason);
 end;
 $$;

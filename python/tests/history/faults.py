@@ -258,12 +258,15 @@ FAULTS = [
     ),
     Fault(
         "what is left of a waiting span stands at the place of what was taken",
-        "_insert_span_part",
+        "_insert_remainder",
         (
             (
-                "pgbaton._span_part(whole, p.lo, p.hi)",
-                "jsonb_populate_record(pgbaton._span_part(whole, p.lo, p.hi),"
-                " jsonb_build_object('key_position', whole.key_position))",
+                "array_agg(pgbaton._span_part(",
+                "array_agg(jsonb_populate_record(pgbaton._span_part(",
+            ),
+            (
+                "else g.hi end)),",
+                "else g.hi end), jsonb_build_object('key_position', (g.whole).key_position))),",
             ),
         ),
         "cancellations_keep_the_order_of_the_rest",
@@ -322,7 +325,7 @@ FAULTS = [
     ),
     Fault(
         "a retried job goes to the tail of its key",
-        "_retry_spans",
+        "_line_up",
         (("if v_span.policy is not null then", "if true then"),),
         "a_retried_job_is_next",
     ),

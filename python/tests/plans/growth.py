@@ -102,6 +102,8 @@ LISTS = {
         "report_leftovers": f"report_leftovers('w', <queue>, <ids>, {TEXTS}, '1')",
         "act_on_jobs reschedule": ACT % ("reschedule", ", run_at => '2031-01-01'"),
         "act_on_jobs prioritize": ACT % ("prioritize", ", priority => 7"),
+        "act_on_jobs delete": ACT % ("delete", ""),
+        "act_on_jobs cancel every other job": "act_on_jobs('cancel', jsonb_build_object('ids', array(select i from unnest(<ids>) as i where i % 2 = 0)), max_rows => 1000)",
         "drop_queue": "drop_queue(<queue>, true)",
     },
     "claimed": {
@@ -129,6 +131,7 @@ LISTS = {
         "find_jobs": "find_jobs(jsonb_build_object('ids', <ids>), max_rows => <size>)",
         "act_on_jobs requeue": ACT % ("requeue", ""),
         "act_on_jobs skip": ACT % ("skip", ""),
+        "act_on_jobs erase": ACT % ("erase", ""),
     },
     "completed": {
         "delete_jobs finished": "delete_jobs(job_ids => <ids>)",

@@ -61,7 +61,13 @@ def test_copies_of_a_span_name_every_column() -> None:
         for call in file.read_text("utf-8").split("pgbaton._make_span(")[1:]
         if fields - set(re.findall(r"(\w+) =>", call.partition(";")[0]))
     }
-    assert partial == {"_make_span", "_add_job", "_complete_fifo", "_complete_late"}
+    assert partial == {
+        "_make_span",
+        "_add_job",
+        "_requeue_spans",
+        "_complete_fifo",
+        "_complete_late",
+    }
 
 
 def test_every_policy_has_a_scenario() -> None:

@@ -27,8 +27,10 @@ begin
         where s.queue_id = queue.id and s.state = 'waiting' and s.hi > s.lo
         returning s.*
     )
-    select array_agg(r::pgbaton.span) into v_spans from removed as r;
-    perform pgbaton._insert_span_part(r::pgbaton.span, r.lo, r.hi, true) from unnest(v_spans) as r;
+    select array_agg(pgbaton._span_part(r::pgbaton.span, g.id, g.id)) into v_spans
+    from removed as r
+    cross join lateral generate_series(r.lo, r.hi) as g (id);
+    perform pgbaton._insert_spans(v_spans);
     with positions as (
         select w.lo, nextval('pgbaton.position_seq') as position
         from (

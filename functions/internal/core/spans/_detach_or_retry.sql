@@ -23,7 +23,7 @@ begin
         exit when (select sum(t.hi - t.lo + 1) from unnest(v_taken) as t) = cardinality(v_missing_ids);
         v_missing_ids := array(
             select distinct i.id from unnest(v_missing_ids) as i (id)
-            where i.id > 0 and not exists (select from unnest(v_taken) as t where i.id between t.lo and t.hi)
+            where i.id > 0 and i.id not in (select generate_series(t.lo, t.hi) from unnest(v_taken) as t)
                 and exists (
                     select from pgbaton.span as s
                     where pgbaton._covers(s.lo, s.hi, i.id)

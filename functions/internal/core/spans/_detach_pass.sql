@@ -1,6 +1,6 @@
 -- One pass of _detach_jobs: locks the qualifying spans that contain the ids, in id order, deletes them and inserts what
 -- remains of them. Returns the detached pieces. It misses a span that changed while it waited for the lock.
--- is_one_by_one: see _insert_span_part.
+-- is_one_by_one: see _insert_remainder.
 create or replace function pgbaton._detach_pass(
     job_ids bigint[], states pgbaton.job_state[], is_fenced boolean, lease_token bigint, allowed_queue_ids integer[],
     is_one_by_one boolean

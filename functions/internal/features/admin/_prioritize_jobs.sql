@@ -5,18 +5,11 @@ returns bigint
 language plpgsql volatile
 as $$
 declare
-    v_name text;
     v_queue_id integer;
     v_queue pgbaton.queue;
     v_spans pgbaton.span[];
 begin
-    for v_name in
-        select q.name from pgbaton.queue as q
-        where q.id in (select (pgbaton._live_span(i.id)).queue_id from unnest(job_ids) as i (id))
-        order by q.id
-    loop
-        perform pgbaton._lock_queue_shared(v_name, 'operate');
-    end loop;
+    perform pgbaton._lock_queues_of(job_ids);
     v_spans := pgbaton._detach_jobs(
         job_ids, array['pending', 'waiting', 'retry', 'unknown_retry']::pgbaton.job_state[]
     );

@@ -8,15 +8,12 @@ declare
     v_other bigint;
 begin
     perform pgbaton._refuse_superseded(span, is_in_place => true);
-    if span.policy in ('stately', 'exclusive') then
-        perform pgbaton._lock_keys(span.queue_id, array[span.singleton_key]);
-        v_other := pgbaton._retry_obstacle(span);
-        if v_other is not null then
-            raise exception using
-                errcode = 'PB006',
-                message = format('job %s of the same key prevents the retry of job %s', v_other, span.lo),
-                hint = format('The queue has the policy %s. Wait until that job has finished.', span.policy);
-        end if;
+    v_other := (pgbaton._lock_keys_to_revive(array[span], is_in_place => true))[1];
+    if v_other is not null then
+        raise exception using
+            errcode = 'PB006',
+            message = format('job %s of the same key prevents the retry of job %s', v_other, span.lo),
+            hint = format('The queue has the policy %s. Wait until that job has finished.', span.policy);
     end if;
     perform pgbaton._retry_spans(array[span], extra_attempts);
 end;
