@@ -11,7 +11,7 @@ declare
     v_queues constant record := pgbaton._queues_to_claim(filter.queue_names);
     v_enough integer;
     v_lanes pgbaton.lanes;
-    v_turns bigint := 0;
+    v_in_rings bigint := 0;
 begin
     jobs := 0;
     select array_agg(q.id) into queue_ids
@@ -29,23 +29,9 @@ begin
     v_enough := batch_size + 3 * wanted;
     v_lanes := pgbaton._scan_starts(queue_ids, v_queues.plain_ids, pgbaton._event_floor(), filter);
     if pgbaton._has_tenant_lanes(v_lanes.lane_ids) then
-        -- An estimate: the jobs of the first eight turns of a ring, and one for each further turn or joint turn.
-        select count(*) into v_turns from (
-            select from unnest(v_lanes.lane_ids) as r (id)
-            cross join lateral (select from pgbaton._ring_turns(r.id, filter.tags) offset 8 limit v_enough) as t
-            where pgbaton._is_tenant_lane(r.id)
-            union all
-            select from pgbaton._ring_groups(v_lanes.lane_ids) as g
-            cross join lateral (
-                select from pgbaton._next_turns(
-                    g.queue_id, g.priority, g.ring_ids, '{}', filter.tags, '{}', 0, 8 + v_enough
-                )
-                offset 8
-            ) as t
-        ) as further;
-        v_lanes := pgbaton._open_lanes(v_lanes, filter.tags, 8);
+        v_in_rings := pgbaton._jobs_in_rings(v_lanes.lane_ids, filter.tags, v_enough);
     end if;
-    select least(wanted, (coalesce(sum(c.size), 0) + v_turns - batch_size) / 3) into jobs
+    select least(wanted, (coalesce(sum(c.size), 0) + v_in_rings - batch_size) / 3) into jobs
     from (
         select (s.hi - s.lo + 1)::integer as size
         from unnest(v_lanes.lane_ids, v_lanes.starts) as l (id, start)
