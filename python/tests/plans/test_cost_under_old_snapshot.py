@@ -220,6 +220,18 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         [PLAIN, claim(), COMPLETE, "perform pg_temp.pass('1 s') |"],
         1,
     ),
+    "five tenants": (
+        f"{STANDARD}; perform pgbaton.set_tenant_mode('q');"
+        " perform pgbaton.enqueue_job('q', tags => array['tenant:' || i % 5])"
+        " from generate_series(1, 20) as i",
+        [
+            "perform pgbaton.enqueue_job('q', tags => array['tenant:' || i])"
+            " from generate_series(0, 4) as i",
+            claim(5),
+            COMPLETE_ALL,
+        ],
+        5,
+    ),
     "a tenant of many types, one of them without a worker": (
         f"{STANDARD}; {TYPES}; perform pgbaton.enqueue_job('q', job_type => t)"
         " from unnest('{u,v}'::text[]) as t, generate_series(1, 2);"
@@ -564,6 +576,7 @@ SHORT = (
     "announced jobs",
     "announced jobs of a tenant with limits",
     "announced jobs of a queue with limits",
+    "five tenants",
     "a tenant of many types, one of them without a worker",
     "claims of one from bulk spans",
     "one by one, under REPEATABLE READ",

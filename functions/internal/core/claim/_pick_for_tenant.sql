@@ -47,7 +47,7 @@ begin
                 array[v_lane_id], null, array[is_plain],
                 array[case when v_advances then watermark else v_no_bound end],
                 array[case when v_advances then start else v_no_bound end], array[head]
-            )::pgbaton.lanes, limited_ids, (wanted - jobs)::integer, free, worker_id);
+            )::pgbaton.lanes, limited_ids, (wanted - jobs)::integer, free, worker_id, is_sparse => true);
             jobs := jobs + v_picked.jobs;
             plain_last_ids := plain_last_ids || v_picked.plain_last_ids;
             mergeable_ids := mergeable_ids || v_picked.mergeable_ids;

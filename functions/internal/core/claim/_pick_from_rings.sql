@@ -30,13 +30,14 @@ declare
     v_is_first_scan boolean := true;
     v_has_skipped boolean := false;
     v_replaced bigint[] := '{}';  -- the positions of locked turns that have a stand-in
+    v_simple_ids integer[];  -- the lanes that _pick_simple_turns served
     v_after bigint := 0;
     v_page_size integer := 8;
     v_rows integer;
     v_turns cursor for
         select t.*, l.*, h.* from (
             select n.* from pgbaton._next_turns(
-                queue_id, priority, ring_ids, open_ids, tags, passed, v_after, v_page_size
+                queue_id, priority, ring_ids, open_ids, tags, passed || v_simple_ids, v_after, v_page_size
             ) as n
             order by n.place
             limit v_page_size
@@ -75,8 +76,18 @@ declare
     v_has_more boolean := false;
 begin
     jobs := 0;
+    -- One statement serves the first turns, if it can. It is slow to start, so it pays only for several.
+    if tenants > 3 and cardinality(open_ids) = 1 and tags = '{}' and not (v_is_limited or v_serves_one) then
+        select * into
+            passed, plain_last_ids, mergeable_ids, cut_spans, keyed_first_ids, jobs, has_repeated_key, turns,
+            v_simple_ids, v_served, v_first
+        from pgbaton._pick_simple_turns(
+            queue_id, priority, ring_ids, open_ids[1], is_plain, v_share, batch_size, passed
+        );
+        v_has_more := not coalesce(v_simple_ids <@ passed, true);
+    end if;
     <<scan>>
-    loop
+    while jobs < batch_size loop
         v_rows := 0;
         for v_turn in v_turns loop
             v_rows := v_rows + 1;

@@ -30,7 +30,7 @@ declare
     v_first pgbaton.lanes;
     v_event_floor bigint;
     v_head bigint;
-    v_next_ids integer[];
+    v_tenants integer;
     v_picked record;
 begin
     passed := coalesce(passed, '{}');
@@ -96,17 +96,20 @@ begin
     -- One priority only, so that no tenant is served twice: its limits count the picked jobs only after the lease.
     while v_rings.priority = v_priority loop
         -- A batch is shared by up to eight tenants, and by more only if these have too few jobs.
-        v_next_ids := array(select n.lane_id from pgbaton._next_turns(
-            v_rings.queue_id, v_rings.priority, v_rings.ring_ids, v_rings.open_ids, tags, passed, 0, 8
-        ) as n);
+        if v_rings.has_joint_turns or cardinality(v_rings.open_ids) > 1 then
+            v_tenants := pgbaton._count_tenants(array(select n.lane_id from pgbaton._next_turns(
+                v_rings.queue_id, v_rings.priority, v_rings.ring_ids, v_rings.open_ids, tags, passed, 0, 8
+            ) as n));
+        else
+            select count(*) into v_tenants from (
+                select from pgbaton._ring_turns(v_rings.open_ids[1], tags) as t where t.lane_id <> all (passed) limit 8
+            ) as n;
+        end if;
         v_picked := pgbaton._pick_from_rings(
             v_rings.queue_id, v_rings.priority, v_rings.ring_ids, v_rings.open_ids,
             lanes.are_plain[array_position(lanes.lane_ids, v_rings.ring_ids[1])],
-            greatest(case  -- another claim may have taken the turns since they were first read
-                when v_rings.has_joint_turns or cardinality(v_rings.open_ids) > 1
-                    then pgbaton._count_tenants(v_next_ids)
-                else cardinality(v_next_ids)
-            end, 1), limited_ids, (batch_size - jobs)::integer, free, worker_id, tags, passed
+            greatest(v_tenants, 1),  -- another claim may have taken the turns since they were first read
+            limited_ids, (batch_size - jobs)::integer, free, worker_id, tags, passed
         );
         plain_last_ids := plain_last_ids || v_picked.plain_last_ids;
         mergeable_ids := mergeable_ids || v_picked.mergeable_ids;

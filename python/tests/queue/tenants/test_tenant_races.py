@@ -109,6 +109,43 @@ def test_claims_with_old_snapshots_retire_a_lane_without_losing_a_job(
     assert turns(db) == 0
 
 
+@pytest.mark.parametrize("span", [1, 3])
+def test_an_open_claim_of_many_turns_locks_only_what_it_takes(
+    db: Session, other: Session, span: int
+) -> None:
+    batch = "select * from pgbaton.enqueue_batch('q', array_fill(jsonb '{}', %s), tags => %s)"
+    jobs = [
+        [job for _ in range(6 // span) for (job,) in db.rows(batch, [span], [f"tenant:{n}"])]
+        for n in range(5)
+    ]
+    other.begin()
+    assert list(other.claim("q", 9)) == [job for own in jobs for job in own[:2]][:9]
+    # The rest of a span that was cut stays locked.
+    free = {job for own in jobs for job in own[max(span, 2) :]} | (
+        {jobs[4][1]} if span == 1 else set()
+    )
+    assert set(db.claim("q", 100)) == free
+
+
+def test_a_claim_of_many_turns_skips_those_of_an_open_claim(db: Session, other: Session) -> None:
+    jobs = [add(db, str(n % 10)) for n in range(20)]
+    other.begin()
+    assert list(other.claim("q", 3)) == jobs[:3]
+    assert list(db.claim("q", 7)) == jobs[3:10]
+
+
+@pytest.mark.parametrize(("spans", "taken"), [([1, 1, 4, 4], [2, 3]), ([4, 1, 1, 1], [4, 5])])
+def test_a_share_is_exact_behind_locked_spans(
+    db: Session, other: Session, spans: list[int], taken: list[int]
+) -> None:
+    batch = "select * from pgbaton.enqueue_batch('q', array_fill(jsonb '{}', %s), tags => %s)"
+    jobs = [job for span in spans for (job,) in db.rows(batch, [span], ["tenant:a"])]
+    others = [add(db, tenant) for tenant in "bbccdd"]
+    other.begin()
+    other.rows("select pgbaton.cancel_jobs(job_ids => %s::bigint[])", jobs[: taken[0]])
+    assert list(db.claim("q", 8)) == [jobs[n] for n in taken] + others
+
+
 def test_two_claims_serve_one_tenant(db: Session, other: Session) -> None:
     jobs = [add(db), add(db)]
     other.begin()
