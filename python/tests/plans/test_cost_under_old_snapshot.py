@@ -119,6 +119,11 @@ WAYS: dict[str, tuple[str, list[str], int]] = {
         [MIXED.format(key="n * 10 + i"), claim(10), COMPLETE_ALL],
         10,
     ),
+    "mixed job types beyond max_running": (
+        f"{STANDARD}; perform pgbaton.set_queue_limits('q', 10); {MIXED.format(key='null')}",
+        [MIXED.format(key="null"), claim(10, size=20), COMPLETE_ALL],
+        10,
+    ),
     "key batches": (
         FIFO,
         [
@@ -584,6 +589,7 @@ SHORT = (
     "completed and claimed in one call",
     "mixed job types",
     "mixed job types, many keys",
+    "mixed job types beyond max_running",
     "batons by release rows, analyzed when nearly empty",
     "releases",
     "dedup ids",

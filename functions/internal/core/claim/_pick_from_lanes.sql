@@ -31,8 +31,10 @@ declare
     v_first integer := 1;  -- a read covers the lanes from this index to v_last, which have one priority
     v_last integer;
     v_pivot integer;  -- the one of them that probably has most of the next jobs
-    v_reach bigint := 1;  -- how many jobs to look at for each that is missing
+    v_edge_id integer;  -- the lane that had more spans than the last read took in
+    v_reach bigint;  -- how many jobs to look at for each that is missing
     v_until bigint;  -- where the read ends
+    v_head bigint;
     v_read record;
     v_is_read boolean;
     v_keys text[];
@@ -52,6 +54,7 @@ begin
         -- 1. Choose the lanes, and how far to read them.
         if v_lanes.heads[v_first] is null then
             v_first := v_first + 1;
+            v_reach := null;
             continue when v_first <= cardinality(v_lanes.lane_ids);
             -- Locks and limits may have left the first batch_size lanes with too few jobs. Go on with all others.
             exit when (cardinality(lanes.lane_ids) > batch_size and cardinality(v_lanes.lane_ids) = batch_size)
@@ -65,8 +68,9 @@ begin
         end if;
         v_last := v_first;
         if v_lanes.priorities[v_first + 1] = v_lanes.priorities[v_first] then
+            v_reach := coalesce(4 * v_reach, 1);  -- other claims may have locked many jobs
             -- Where one lane alone has enough jobs, no other need be read any further.
-            v_pivot := coalesce(v_pivot, v_first);
+            v_pivot := coalesce(array_position(v_lanes.lane_ids, v_edge_id), v_first);
             v_until := coalesce(pgbaton._position_of_job(
                 v_lanes.lane_ids[v_pivot], v_lanes.are_plain[v_pivot], v_lanes.heads[v_pivot], v_reach * v_missing
             ), v_no_bound);
@@ -92,7 +96,6 @@ begin
             select
                 array_agg(s.lo) as first_ids, array_agg(s.held_key) filter (where s.held_key is not null) as keys,
                 min(s.position) as first_position, v_missing - coalesce(cardinality(array_agg(s.lo)), 0) as missing,
-                null::integer as edge_id, null::integer as full_id,
                 bool_and(s.hi = s.lo and s.state <> 'unknown_retry') is not false as is_simple
             into v_read
             from (
@@ -110,7 +113,7 @@ begin
                 pgbaton._open_spans(
                     v_lanes.lane_ids[v_first:v_last], v_lanes.are_plain[v_first:v_last], v_lanes.heads[v_first:v_last],
                     v_until, v_lanes.lane_ids[v_pivot],
-                    2 + 2 * v_reach * v_missing / (v_last - v_first + 1),  -- twice a lane's share
+                    4 + 2 * v_reach * v_missing / (v_last - v_first + 1),  -- well above a lane's share
                     v_cohort
                 ),
                 worker_id, limited_ids, free, batch_size, v_until, v_missing, v_cohort, v_admitted, permits
@@ -120,6 +123,7 @@ begin
             cut_span := v_read.cut_span;
             v_until := v_read.until;
             v_cohort := v_read.cohort;
+            v_edge_id := v_read.edge_id;
             if limited_ids is not null then
                 v_admitted := v_read.admitted;
                 permits := v_read.permits;
@@ -129,30 +133,32 @@ begin
         v_keys := v_keys || v_read.keys;
         v_missing := v_read.missing;
 
-        -- 3. Move the watermarks that lag, and the heads if more jobs are needed.
+        -- 3. Move the watermarks that lag. Lanes that share a range each have fewer dead entries in it.
         for v_lane in v_first..v_last loop
-            if (case when v_last = v_first then v_read.first_position else v_lanes.heads[v_lane] end)
-                between v_lanes.watermarks[v_lane] + v_step and v_until
+            v_head := case when v_last = v_first then v_read.first_position else v_lanes.heads[v_lane] end;
+            if v_head between v_lanes.watermarks[v_lane] + v_step * least(v_last - v_first + 1, 4) and v_until
                 or v_lanes.starts[v_lane] < v_lanes.watermarks[v_lane]
             then
                 perform pgbaton._advance_watermark(
                     v_lanes.lane_ids[v_lane], v_lanes.are_plain[v_lane], v_lanes.starts[v_lane], v_step / 2
                 );
-                v_lanes.watermarks[v_lane] := v_no_bound - v_step;  -- so that this claim does not advance it again
-                v_lanes.starts[v_lane] := v_no_bound;
-            end if;
-            if v_missing > 0 and v_lanes.heads[v_lane] <= v_until then
-                v_lanes.heads[v_lane] := nullif(v_until, v_no_bound) + 1;
+                v_lanes.watermarks[v_lane] := null;  -- so that this claim does not advance it again
             end if;
         end loop;
         exit when v_missing = 0 or v_cohort < 0;
-        -- Other claims may have locked many jobs, so each read of a priority looks further than the last.
-        v_reach := case when v_until < v_no_bound and v_read.full_id is null then 4 * v_reach else 1 end;
-        v_pivot := array_position(v_lanes.lane_ids, v_read.edge_id);
+
+        -- 4. Move the heads past what was read, and drop the lanes of a queue that is at its limits.
+        for v_lane in v_first..v_last loop
+            if v_lanes.heads[v_lane] <= v_until then
+                v_lanes.heads[v_lane] := nullif(v_until, v_no_bound) + 1;
+            end if;
+        end loop;
+        continue when limited_ids is null;
         if v_read.full_id is not null then
             v_lanes.heads := pgbaton._heads_without_queue(v_lanes, v_read.full_id);
             v_full_ids := v_full_ids || v_read.full_id;
-            v_pivot := null;
+            v_edge_id := null;
+            v_reach := null;
         end if;
     end loop;
 
