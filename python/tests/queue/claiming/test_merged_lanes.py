@@ -6,6 +6,7 @@ import random
 from collections.abc import Callable
 
 import pytest
+from psycopg import sql
 from psycopg.types.json import Jsonb
 from sampling import IS_PROOF, seeded
 from sessions import Clock, Session
@@ -103,3 +104,47 @@ def test_a_large_claim_equals_single_claims_under_limits(
         db.begin()
         assert claim(db, size) == line[:size]
         db.rollback()
+
+
+@pytest.fixture(params=["standard", "fifo"])
+def lanes(request: pytest.FixtureRequest, db: Session) -> Callable[[str], list[int]]:
+    """Enqueues a job to queue q for each letter, which is its type."""
+    db.rows("select pgbaton.create_queue('q', %s)", request.param)
+    has_keys = request.param == "fifo"
+    return lambda types: [
+        db.enqueue("q", str(n) if has_keys else None, job_type=job_type)
+        for n, job_type in enumerate(types)
+    ]
+
+
+@pytest.mark.parametrize("is_locked", [False, True])
+def test_a_lane_with_more_than_its_share_is_not_overtaken(
+    db: Session, open_session: Open, lanes: Callable[[str], list[int]], is_locked: bool
+) -> None:
+    jobs = lanes("acdefg" + "b" * 40 + "acdefg" * 4)
+    other = open_session()
+    other.begin()
+    taken = claim(other, 25, ["b"]) if is_locked else []
+    db.never_waits()
+    assert claim(db, 30) == [job for job in jobs if job not in taken][:30]
+
+
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_a_job_that_is_claimed_between_the_read_and_the_lock(
+    db: Session, open_session: Open, lanes: Callable[[str], list[int]], end: str
+) -> None:
+    first, second, third = lanes("aba")
+    db.begin()
+    cursor = db.one("""
+        select pgbaton._open_spans(
+            array_agg(l.id), array_agg(q.policy = 'standard'), '{0,0}', 1e18::bigint, 0, 9, null
+        )
+        from pgbaton.lane as l inner join pgbaton.queue as q on q.id = l.queue_id
+    """)
+    fetch = sql.SQL("fetch from {}").format(sql.Identifier(cursor))
+    assert [row[0] for row in db.conn.execute(fetch)] == [first]
+    other = open_session()
+    other.begin()
+    assert claim(other, 1, ["b"]) == [second]
+    other.end(end)
+    assert [row[0] for row in db.conn.execute(fetch)] == [third if end == "commit" else second]
