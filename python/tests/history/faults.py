@@ -369,32 +369,26 @@ FAULTS = [
     ),
     Fault(
         "a job that replaces another one does not get its key",
-        "_inherit_position",
-        (("v_span.held_key := replaced.held_key;", ""),),
+        "_inherit_positions",
+        (("v_span.day := v_day;", "v_span.day := v_day; v_span.held_key := null;"),),
         "machine",
     ),
     Fault(
         "a job that is replaced goes nowhere, and the other one to the end of the line",
-        "_add_or_replace",
-        (("if v_inherited.lo is not null then", "if false then"),),
+        "_add_round",
+        (("v_inherited[v_no] := v_old;", "null;"),),
         "a_replaced_job_leaves_its_place",
     ),
     Fault(
         "an id stays with the job that was replaced",
-        "_add_or_replace_all",
+        "_add_round",
         (("set job_id = excluded.job_id, created_at", "set created_at"),),
         "machine",
     ),
     Fault(
         "a job is put off without a bound",
-        "_inherit_position",
-        (
-            (
-                "least(pgbaton._add_interval(v_now, request.debounce),"
-                " pgbaton._add_interval(v_since, request.max_wait))",
-                "pgbaton._add_interval(v_now, request.debounce)",
-            ),
-        ),
+        "_replacement_time",
+        (("pgbaton._add_interval(since, max_wait)", "null"),),
         "machine",
     ),
     Fault(
@@ -405,11 +399,11 @@ FAULTS = [
     ),
     Fault(
         "of a policy that limits what is queued a running job is no obstacle",
-        "_detach_replaced",
+        "_plan_round",
         (
             (
-                "pgbaton._queued_job(queue, singleton_key) = v_queued_id then return null;",
-                "pgbaton._queued_job(queue, singleton_key) = v_queued_id then return '{}';",
+                "v_queued_id := v_row.queued_id;",
+                "v_queued_id := case when v_row.queued_state <> 'active' then v_row.queued_id end;",
             ),
         ),
         "an_exclusive_job_that_runs_is_not_replaced",

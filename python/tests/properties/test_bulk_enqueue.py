@@ -97,6 +97,7 @@ class Queue:
 ENDS: list[LiteralString] = [
     *["select pgbaton.complete_jobs(array[%(id)s::bigint], lease_token => %(token)s)"] * 3,
     "select pgbaton.fail_job(%(id)s, 'no', %(token)s)",
+    "select pgbaton.release_jobs(array[%(id)s::bigint], %(token)s)",
 ]
 CANCEL: LiteralString = "select pgbaton.cancel_jobs(job_ids => array[%(id)s::bigint])"
 
@@ -172,7 +173,7 @@ def history(
     clock.advance(f"{86400 - seconds} s")  # so that maintenance is due at the same steps again
 
 
-@pytest.mark.parametrize("replaces", [False], ids=["parents"])
+@pytest.mark.parametrize("replaces", [False, True], ids=["parents", "replacements"])
 @pytest.mark.parametrize("policy", POLICIES)
 def test_a_list_equals_its_jobs_one_by_one(
     db: Session, clock: Clock, sound, policy: str, replaces: bool

@@ -1,5 +1,5 @@
 -- Adds validated jobs to a standard, fifo or singleton queue, and returns their ids in input order. lane_id and run_at
--- apply to rows without an entry in lane_ids or run_ats.
+-- apply to rows without an entry in lane_ids or run_ats. job_ids: ascending ids for them, if the caller has drawn any.
 create or replace function pgbaton._add_batch(
     queue pgbaton.queue,
     lane_id integer,
@@ -9,7 +9,8 @@ create or replace function pgbaton._add_batch(
     lane_ids integer[] default null,
     run_ats timestamptz[] default null,
     options pgbaton.job_options[] default null,
-    expires_ats timestamptz[] default null
+    expires_ats timestamptz[] default null,
+    job_ids bigint[] default null
 )
 returns bigint[]
 language plpgsql volatile
@@ -29,10 +30,10 @@ begin
     if not v_is_standard then
         v_has_baton_locks := pgbaton._lock_keys(queue.id, v_keys);
     end if;
-    v_ids := array(
+    v_ids := coalesce(job_ids, array(
         select case when n.no = 1 then pgbaton._next_job_id() else nextval('pgbaton.job_id_seq') end
         from (select generate_series(1, cardinality(payloads)) as no) as n
-    );
+    ));
     if num_nonnulls(v_keys, lane_ids, options, expires_ats) = 0 then
         insert into pgbaton.job (id, created_at, day, lane_id, payload)
         select unnest(v_ids), v_now, v_day, _add_batch.lane_id, unnest(payloads);

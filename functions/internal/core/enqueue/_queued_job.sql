@@ -4,18 +4,12 @@ create or replace function pgbaton._queued_job(queue pgbaton.queue, singleton_ke
 returns bigint
 language plpgsql volatile
 as $$
-declare
-    v_key constant text := coalesce(singleton_key, '');
 begin
     if queue.policy not in ('short', 'stately', 'exclusive') then
         return null;
     end if;
     -- The lock serializes the producers of the key, and the next statement sees what the previous one committed.
-    perform pgbaton._lock_keys(queue.id, array[v_key]);
-    return (
-        select s.lo from only pgbaton.span as s
-        where s.queue_id = queue.id and s.singleton_key = v_key
-            and s.slot = case when queue.policy = 'exclusive' then 0 else -1 end
-    );
+    perform pgbaton._lock_keys(queue.id, array[coalesce(singleton_key, '')]);
+    return (select s.lo from pgbaton._queued_span(queue, singleton_key) as s);
 end;
 $$;

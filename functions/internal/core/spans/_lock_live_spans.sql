@@ -4,16 +4,21 @@ create or replace function pgbaton._lock_live_spans(job_ids bigint[], states pgb
 returns void
 language plpgsql volatile
 as $$
-declare
-    v_spans constant pgbaton.span[] := array(select pgbaton._live_span(i.id) from unnest(job_ids) as i (id));
 begin
-    perform from pgbaton.span as s
-    -- Both ends, because ready_span is indexed by hi and the others by lo.
-    where s.lo = any (array(select l.lo from unnest(v_spans) as l))
-        and s.hi = any (array(select l.hi from unnest(v_spans) as l))
-        and (states is null or s.state = any (states)
+    perform from (
+        select distinct s.lo, s.hi from pgbaton._id_runs(job_ids) as r
+        cross join lateral (
+            select n.lo, n.hi from pgbaton.span as n where pgbaton._overlaps(n.lo, n.hi, r.first, r.last) offset 0
+        ) as s
+        order by s.lo
+        offset 0
+    ) as f
+    cross join lateral (
+        -- Both ends, because ready_span is indexed by hi and the others by lo.
+        select from pgbaton.span as s
+        where s.lo = f.lo and s.hi = f.hi and (states is null or s.state = any (states)
             and not pgbaton._is_reserved(s.state, s.lease_token, s.queue_id, s.singleton_key))
-    order by s.lo
-    for update;
+        for update
+    ) as l;
 end;
 $$;

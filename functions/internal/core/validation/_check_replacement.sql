@@ -33,7 +33,9 @@ begin
     if v_problem is not null then
         raise exception using errcode = 'invalid_parameter_value', message = v_problem, hint = v_hint;
     end if;
-    perform pgbaton._check_duration('debounce', request.debounce, may_be_zero => false);
-    perform pgbaton._check_duration('max_wait', request.max_wait);
+    if request.debounce is not null then
+        perform pgbaton._check_duration('debounce', request.debounce, may_be_zero => false),
+            pgbaton._check_duration('max_wait', request.max_wait);
+    end if;
 end;
 $$;

@@ -18,7 +18,7 @@ declare
 begin
     foreach v_request in array requests loop
         v_ordinal := v_ordinal + 1;
-        continue when (outcomes[v_ordinal]).outcome <> 'enqueued';
+        continue when (outcomes[v_ordinal]).outcome = 'duplicate' or (outcomes[v_ordinal]).job_id is null;
         v_parent_ids := v_request.after;
         foreach v_parent in array coalesce(v_request.after_ordinals, '{}') loop
             if (outcomes[v_parent]).job_id is null then

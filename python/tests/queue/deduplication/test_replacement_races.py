@@ -105,3 +105,34 @@ def test_a_requeue_waits_for_an_open_replacement(db, open_session, sound, end, r
     assert requeue.refusal() == refusal
     assert drain(db) == [[later if refusal else requeue.one()]]
     sound()
+
+
+@pytest.mark.parametrize(
+    ("policy", "end", "outcome"),
+    [
+        ("fifo", "commit", "behind"),
+        ("short", "commit", "behind"),
+        ("exclusive", "commit", "rejected"),
+        ("exclusive", "rollback", "replaced"),
+    ],
+)
+def test_a_list_waits_for_the_open_claim_of_one_of_its_jobs(
+    db, open_session, sound, policy, end, outcome
+):
+    call = """
+        select split_part(outcome, ':', 1) from pgbaton.enqueue_jobs('keys', (
+            select jsonb_agg(jsonb_build_object(
+                'dedup_id', n, 'singleton_key', n, 'priority', n & 1, 'on_duplicate', 'replace'
+            ))
+            from generate_series(0, 2) as n
+        ))
+    """
+    db.rows("select pgbaton.create_queue('keys', %s)", policy)
+    db.rows(call)
+    worker = open_session()
+    worker.begin()
+    assert len(worker.claim("keys", 1)) == 1
+    replacing = db.start(call).until_blocked(worker)
+    worker.end(end)
+    assert replacing.rows() == [("replaced",), (outcome,), ("replaced",)]
+    sound()
