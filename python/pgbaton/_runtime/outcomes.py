@@ -511,8 +511,13 @@ def unpacked(outcome: Outcome, error: bytes | None) -> Outcome:
 
 def can_be_logged(error: BaseException) -> bool:
     """Whether the traceback can be written as UTF-8, which excludes lone surrogates."""
+    reports = [traceback.TracebackException.from_exception(error, lookup_lines=False, compact=True)]
     try:
-        "".join(traceback.format_exception(error)).encode()
+        # Formatting the frames is slow, and source code has no surrogates.
+        while reports:
+            one = reports.pop()
+            "".join([*one.format_exception_only(), *(f.filename for f in one.stack)]).encode()
+            reports += filter(None, [one.__cause__, one.__context__, *(one.exceptions or ())])
     except UnicodeEncodeError:
         return False
     return True

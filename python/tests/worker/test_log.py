@@ -12,6 +12,7 @@ from sessions import Clock
 from workers import running, wait_for_state
 
 from pgbaton import Client, Fail, Retry, RunningJob, Worker
+from pgbaton._runtime.outcomes import can_be_logged
 
 pytestmark = pytest.mark.slow
 
@@ -181,6 +182,23 @@ def test_an_unencodable_error_is_still_logged(
     caplog.text.encode()
     assert "half a pair: \\ud800" in caplog.text
     assert "in handle" in caplog.text  # the traceback is there
+
+
+@pytest.mark.parametrize(
+    ("source", "file"),
+    [
+        ("raise KeyError from ValueError(text)", "app.py"),
+        ("try: raise ValueError(text)\nfinally: raise KeyError", "app.py"),
+        ("error = KeyError(); error.add_note(text); raise error", "app.py"),
+        ("raise ExceptionGroup('a', [ExceptionGroup('b', [ValueError(text)])])", "app.py"),
+        ("raise KeyError", "{}.py"),
+    ],
+)
+@pytest.mark.parametrize(("text", "is_writable"), [("é", True), ("\udce9", False)], ids=ascii)
+def test_a_surrogate_is_found_anywhere_in_a_traceback(source, file, text, is_writable):
+    with pytest.raises((KeyError, ExceptionGroup)) as raised:
+        exec(compile(source, file.format(text), "exec"), {"text": text})  # noqa: S102
+    assert can_be_logged(raised.value) is is_writable
 
 
 def test_a_block_does_not_count_the_wait_before_the_first_attempt(dsn, client, conn, caplog):
