@@ -8,8 +8,7 @@ as $$
 declare
     v_group record;
     v_spans pgbaton.span[];
-    v_row pgbaton.verdict;
-    v_at integer;
+    v_row record;
     v_has_retries boolean;
     v_has_extras constant boolean := outcomes @? '$[*] ? (exists (@.pause) || exists (@.min_run_in)
         || exists (@.progress) || exists (@.current_stage) || exists (@.events_count))';
@@ -49,11 +48,19 @@ begin
                 v_group.retryable, v_group.run_in, outcomes
             );
         end if;
-        for v_row in select * from pgbaton._verdicts(v_group.job_ids, v_spans, v_group.lease_token) loop
-            continue when v_row.verdict = 'ok' and v_group.outcome = 'completed';
-            v_at := v_group.ordinals[v_row.ordinal]::integer;
-            verdicts[v_at] := v_row.verdict;
-            states[v_at] := case when v_row.verdict <> 'not_found' then pgbaton._state_of(v_row.job_id) end;
+        for v_row in
+            -- A failed job has a span of its own, so most need no call of _state_of.
+            select v_group.ordinals[v.ordinal]::integer as ordinal, v.verdict, case when v.verdict <> 'not_found' then
+                coalesce(
+                    (select s.state from pgbaton.span as s where s.lo = v.job_id and s.hi = v.job_id),
+                    pgbaton._state_of(v.job_id)
+                )
+            end as state
+            from pgbaton._verdicts(v_group.job_ids, v_spans, v_group.lease_token) as v
+            where v.verdict <> 'ok' or v_group.outcome <> 'completed'
+        loop
+            verdicts[v_row.ordinal] := v_row.verdict;
+            states[v_row.ordinal] := v_row.state;
         end loop;
     end loop;
     if v_has_retries and outcomes @? '$[*].retry_group' then

@@ -6,11 +6,14 @@ language plpgsql volatile
 as $$
 begin
     perform pgbaton._check_results(results);
+    -- Functions in a select list store no rows, unlike those after from.
     insert into pgbaton.job_report as r (job_id, day, result)
     select distinct on (i.id) i.id, s.day, i.result
-    from unnest(job_ids, results) with ordinality as i (id, result, ordinal)
+    from (
+        select unnest(job_ids) as id, unnest(results) as result, generate_series(1, cardinality(job_ids)) as ordinal
+    ) as i
     inner join (
-        select g.id, u.day from unnest(spans) as u cross join lateral generate_series(u.lo, u.hi) as g (id)
+        select generate_series((u.span).lo, (u.span).hi) as id, (u.span).day from (select unnest(spans) as span) as u
     ) as s on s.id = i.id
     where i.result is not null
     order by i.id, i.ordinal
