@@ -28,11 +28,7 @@ begin
         select from pgbaton.watermark as w
         where pgbaton._is_tenant_lane(w.lane_id) is true and w.below_xid >= proven and case
             when w.kind = 'lane' and (select l.queue_id from pgbaton.lane as l where l.id = w.lane_id) = any (queue_ids)
-            then (
-                select f.first_position from pgbaton._first_claimable(w.lane_id, coalesce(
-                    (select m.value from pgbaton._newest_proven_watermark('lane', w.lane_id, proven) as m), 0
-                ), w.value) as f
-            )
+                then (select h.first_position from pgbaton._first_hidden(w.lane_id, w.value, proven) as h)
         end is not null
     );
 end;

@@ -30,11 +30,8 @@ begin
     ) or exists (
         select from pgbaton.lane as l
         cross join lateral pgbaton._newest_watermark('lane', l.id) as w
-        where l.queue_id = any (queue_ids) and l.tenant = '' and l.has_watermark and w.below_xid >= v_proven and (
-            select f.first_position from pgbaton._first_claimable(l.id, coalesce(
-                (select p.value from pgbaton._newest_proven_watermark('lane', l.id, v_proven) as p), 0
-            ), w.value) as f
-        ) is not null
+        where l.queue_id = any (queue_ids) and l.tenant = '' and l.has_watermark and w.below_xid >= v_proven
+            and (select h.first_position from pgbaton._first_hidden(l.id, w.value, v_proven) as h) is not null
     ) or exists (
         select from pgbaton.baton_release as r where r.id >= v_events_from and r.id < v_newest.released_from
     ) or exists (
