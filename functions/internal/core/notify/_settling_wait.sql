@@ -17,10 +17,8 @@ begin
         bool_or(s.is_settled) as is_one_settled,
         bool_or(not s.is_settled and s.asleep_at > sleeper.asleep_at) as is_one_newer
     into v_others
-    from pgbaton.sleeper as s
-    where s.id >= v_floor and s.channel <> sleeper.channel and s.asleep_until > at - pgbaton._first_recheck_time()
-        and (s.queue_ids, s.job_types, s.types_by_queue, s.tags)
-        is not distinct from (sleeper.queue_ids, sleeper.job_types, sleeper.types_by_queue, sleeper.tags);
+    from pgbaton._fellow_sleepers(v_floor, sleeper) as s
+    where s.asleep_until > at - pgbaton._first_recheck_time();
     return case
         when v_others.is_one_newer then null  -- of the workers with one filter, only the last to register checks
         -- Every producer of a claimable job notifies a settled worker.

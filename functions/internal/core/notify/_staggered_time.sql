@@ -7,10 +7,7 @@ language plpgsql volatile
 as $$
 declare
     v_taken constant timestamptz[] := array(
-        select s.asleep_until from pgbaton.sleeper as s
-        where s.id >= sleepers_from and s.takes_turns and s.channel <> sleeper.channel
-            and (s.queue_ids, s.job_types, s.types_by_queue, s.tags)
-            is not distinct from (sleeper.queue_ids, sleeper.job_types, sleeper.types_by_queue, sleeper.tags)
+        select s.asleep_until from pgbaton._fellow_sleepers(sleepers_from, sleeper) as s where s.takes_turns
     );
     v_rank integer := 0;
 begin

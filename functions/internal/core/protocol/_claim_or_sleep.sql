@@ -47,12 +47,7 @@ begin
     -- A job that arrived during this call may have found nobody to wake.
     if v_sleeper.id is null and pg_sequence_last_value('pgbaton.position_seq') > v_position then
         v_floor := pgbaton._sleeper_floor();
-        if not exists (  -- a standby with the same filter
-            select from pgbaton.sleeper as s
-            where s.id >= v_floor and s.asleep_until > v_now and s.channel <> v_sleeper.channel
-                and (s.queue_ids, s.job_types, s.types_by_queue, s.tags) is not distinct from
-                (v_sleeper.queue_ids, v_sleeper.job_types, v_sleeper.types_by_queue, v_sleeper.tags)
-        ) then
+        if not exists (select from pgbaton._fellow_sleepers(v_floor, v_sleeper) as s where s.asleep_until > v_now) then
             wait := least(wait, '0.002 seconds');
         end if;
     end if;

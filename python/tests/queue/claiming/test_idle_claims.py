@@ -221,3 +221,30 @@ def test_a_claim_that_is_blocked_elsewhere_announces_the_slot_that_it_freed(db, 
     )
     assert worker.one("select pgbaton.wake_ups()") == before + 1
     db.rollback()
+
+
+@pytest.mark.parametrize("commits", ["before the report", "after the report"])
+def test_a_report_sleeps_only_briefly_on_a_dead_workers_job(db, worker, clock, commits):
+    """The producer is open during the claim, so it does not see the row that the claim writes."""
+    clock.advance("1 millisecond")
+    register = "select pgbaton.wait_for_subscriptions(%s, %s, take_turns => true)"
+    for name in ("dead", "dead too"):
+        db.rows(register, name, SUBSCRIPTIONS)
+    first = db.enqueue("q", "first job")
+    db.begin()
+    job = db.enqueue("r", "k", job_type="a")
+    assert claim(worker)[0] == [first]
+    if commits == "before the report":
+        db.commit()
+    [(seconds, headers)] = worker.rows(
+        "select wait, headers from pgbaton.report_and_claim('[]', 'w', %s, max_wait => '30 s',"
+        " completed_ids => array[%s::bigint],"
+        " completed_tokens => array[(pgbaton.get_job(%s)).lease_token])",
+        SUBSCRIPTIONS, first, first,
+    )  # fmt: skip
+    assert (seconds.total_seconds(), headers["wait_reason"]) == (0.2, "busy")
+    if commits == "after the report":
+        db.commit()
+    clock.advance("0.2 seconds")
+    assert wait(worker) == 0
+    assert claim(worker)[0] == [job]
