@@ -4,7 +4,7 @@ create table tap.cases (path text, name text, is_fast boolean, call text, set_up
 
 insert into tap.cases
 select
-    '_add_job_fast' as path, name, is_fast,
+    'enqueue_job' as path, name, is_fast,
     format('select pgbaton.enqueue_job(%L, ''"new"''%s) as id', queue, arguments) as call, set_up
 from (
     values

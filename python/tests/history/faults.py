@@ -174,24 +174,21 @@ FAULTS = [
     Fault(
         "producers of a key do not wait for each other",
         "_lock_key",
-        (("pgbaton._lock_keys(queue_id, array[singleton_key])", "false"),),
+        (
+            ("if pgbaton._is_read_committed() then", "if false then"),
+            ("perform pgbaton._lock_unseen_key(queue_id, singleton_key);", ""),
+        ),
         "order_is_that_of_commits",
     ),
     Fault(
-        "producers of a key do not wait for each other on the fast path",
-        "_add_job_fast",
-        (
-            (
-                "do update set queue_id = excluded.queue_id"
-                " where not pgbaton._await_unseen_key(l.queue_id, l.singleton_key)",
-                "do nothing",
-            ),
-        ),
+        "producers of a known key do not wait for each other",
+        "_lock_key",
+        (("do update set queue_id = excluded.queue_id where false", "do nothing"),),
         "order_is_that_of_commits_on_a_known_key",
     ),
     Fault(
-        "the fast path of enqueue overtakes the waiting jobs of a key without a holder",
-        "_add_job_fast",
+        "an enqueue overtakes the waiting jobs of a key without a holder",
+        "_lock_key",
         (("and s.state = 'waiting'", "and false"),),
         "a_new_job_does_not_pass_a_head_without_the_baton",
     ),

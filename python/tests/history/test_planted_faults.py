@@ -115,8 +115,8 @@ def catch(fault: Fault, make_database: Callable[[], str]) -> None:
 QUICK = (
     "the token of complete_job is not checked",
     "producers of a key do not wait for each other",
-    "producers of a key do not wait for each other on the fast path",
-    "the fast path of enqueue overtakes the waiting jobs of a key without a holder",
+    "producers of a known key do not wait for each other",
+    "an enqueue overtakes the waiting jobs of a key without a holder",
 )
 
 

@@ -207,8 +207,8 @@ ENQUEUE = "select pgbaton.enqueue_job(%(queue)s, singleton_key => %(key)s)"
 REPORT = "completed_ids => array[%(id)s::bigint], completed_tokens => array[%(token)s::bigint]"
 # A call that takes each of these fast paths.
 FAST_PATHS = [
-    ("_add_job_fast", None, ENQUEUE),
-    ("_add_job_fast", "k", ENQUEUE),
+    ("_add_job", None, ENQUEUE),
+    ("_add_job", "k", ENQUEUE),
     (
         "_claim_first",
         None,
@@ -266,7 +266,7 @@ def test_fast_paths_serve_unrestricted_roles_and_refuse_restricted_ones(roles, o
             called = set(calls_of(sessions[free]) - earlier)
         assert admin.execute(states).fetchall() != before, path
         assert path in called
-        general = {"_add_job", "_pick_and_lease", "_detach_jobs", "_report_outcomes"}
+        general = {"_add_request", "_pick_and_lease", "_detach_jobs", "_report_outcomes"}
         assert not called & general, path
         admin.execute("select count(*) from pgbaton.claim_job_batch('rest', batch_size => 100)")
 

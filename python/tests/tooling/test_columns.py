@@ -18,8 +18,9 @@ KEY = {"held_key", "key_position", "policy", "slot"}
 # Who writes a new row of live jobs, and the columns that its jobs never have. A new column is
 # either written there or added to the line, after a thought.
 NEVER = {
-    "_add_job_fast": LEASE | RAN | KEY | {"run_at"},
-    "_add_job_fast, in a FIFO queue": LEASE | RAN | {"policy", "run_at"},
+    "_add_job": LEASE | RAN | KEY,
+    "_add_job, in a FIFO queue": LEASE | RAN | {"policy"},
+    "_insert_job_span": LEASE | RAN,
     "_fail": LEASE - {"worker_id"} | {"held_key", "run_at", "slot"},
     "_lease_spans, of jobs enqueued one by one": KEY | RAN - {"attempt", "claimed_at"}
     | {"run_at", "singleton_key"},
@@ -63,7 +64,6 @@ def test_copies_of_a_span_name_every_column() -> None:
     }
     assert partial == {
         "_make_span",
-        "_add_job",
         "_requeue_spans",
         "_complete_fifo",
         "_complete_late",

@@ -37,7 +37,7 @@ begin
     end if;
     perform pgbaton._add_job(
         job_id, queue, request.lane_id, request.due_at, request.payload, request.singleton_key, request.options,
-        expires_at
+        expires_at, request.job_type, request.tags
     );
     if v_is_freed then
         perform pgbaton._record_dedup_jobs(queue.id, array[request.dedup_id], array[job_id]);

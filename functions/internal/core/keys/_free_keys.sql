@@ -20,7 +20,7 @@ begin
             cross join lateral (
                 select from pgbaton.baton_lock as l
                 where l.queue_id = _free_keys.queue_id and l.singleton_key = k.singleton_key
-                for key share skip locked  -- as in _share_baton_lock
+                for key share skip locked  -- as in _lock_key
             ) as locked
         );
     end if;

@@ -1,5 +1,5 @@
 -- Takes the baton lock of a key in the mode for choosing its holder, without waiting. That excludes all other decisions
--- about the key, but no producer whose job waits (_share_baton_lock). So the key may have jobs that are not visible.
+-- about the key, but no producer whose job waits (_lock_key). So the key may have jobs that are not visible.
 create or replace function pgbaton._try_promotion_lock(queue_id integer, singleton_key text)
 returns boolean
 language plpgsql volatile

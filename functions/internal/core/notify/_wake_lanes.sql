@@ -22,15 +22,16 @@ begin
     if at is not null then
         perform pg_try_advisory_xact_lock_shared(pgbaton._advisory_class('later job'), 0);  -- see _has_open_delays
     end if;
-    select array_agg(s) into v_sleepers
-    from pgbaton.sleeper as s
-    where s.id >= v_floor and (at is null or s.asleep_until > at) and exists (
-        select from pgbaton.lane as l
-        where l.id = any (lane_ids) and (s.queue_ids is null or l.queue_id = any (s.queue_ids))
-            and pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, s.job_types, s.types_by_queue, s.tags)
-        offset 0
+    v_sleepers := array(
+        select s from pgbaton.sleeper as s
+        where s.id >= v_floor and (at is null or s.asleep_until > at) and exists (
+            select from pgbaton.lane as l
+            where l.id = any (lane_ids) and (s.queue_ids is null or l.queue_id = any (s.queue_ids))
+                and pgbaton._lane_matches(l.queue_id, l.job_type, l.tags, s.job_types, s.types_by_queue, s.tags)
+            offset 0
+        )
     );
-    if v_sleepers is null then
+    if cardinality(v_sleepers) = 0 then
         return false;
     end if;
     if max_sleepers is not null then

@@ -9,9 +9,6 @@ as $$
     select case
         when pg_catalog.pg_column_size(array[payload]) < 4000
             and pg_catalog.octet_length(payload::text) < 4000 then true
-        else pg_catalog.pg_column_size(array[payload]) <= 16777216
-            and not pg_catalog.jsonb_path_exists(payload, '$.**{501}')
-            and not pg_catalog.jsonb_path_exists(payload, '$.** ? (@ >= 1e4000 || @ <= -1e4000)')
-            and pgbaton._is_printable(payload) and pg_catalog.octet_length(payload::text) <= 16777216
+        else pgbaton._is_within_payload_limits(payload)
     end
 $$;

@@ -22,10 +22,13 @@ begin
     if max_attempts is not null then
         perform pgbaton._check_max_attempts(max_attempts, 'the queue''s default');
     end if;
-    perform pgbaton._check_duration('retry_delay', retry_delay);
-    perform pgbaton._check_retry_schedule(backoff_schedule);
-    perform pgbaton._check_key_paths(keys_if_undelivered);
-    perform pgbaton._check_headers(v_headers);
+    if num_nonnulls(retry_delay, backoff_schedule, keys_if_undelivered) > 0 then
+        perform pgbaton._check_duration('retry_delay', retry_delay), pgbaton._check_retry_schedule(backoff_schedule),
+            pgbaton._check_key_paths(keys_if_undelivered);
+    end if;
+    if v_headers is not null then
+        perform pgbaton._check_headers(v_headers);
+    end if;
     -- A schedule of n waits means n retries, unless the caller says otherwise.
     return row(
         coalesce(max_attempts, cardinality(backoff_schedule) + 1),

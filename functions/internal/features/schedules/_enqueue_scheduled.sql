@@ -29,12 +29,16 @@ begin
         then
             return v_schedule;
         else
+            if not pgbaton._is_read_committed() then
+                -- Raises 40001 if set_fifo_mode has moved the queue's spans to other tables since the snapshot.
+                perform from pgbaton.queue as q where q.id = v_queue.id for share;
+            end if;
             v_schedule.last_job_id := pgbaton._next_job_id();
             perform pgbaton._add_job(
                 v_schedule.last_job_id, v_queue,
                 pgbaton._lane_id(v_queue, schedule.priority, schedule.job_type, schedule.tags), null, schedule.payload,
                 v_key, pgbaton._scheduled_options(schedule),
-                pgbaton._add_interval(schedule.next_run_at, schedule.expires_in)
+                pgbaton._add_interval(schedule.next_run_at, schedule.expires_in), schedule.job_type, schedule.tags
             );
         end if;
         v_schedule.last_run_at := at;
