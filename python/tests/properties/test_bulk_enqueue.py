@@ -21,7 +21,8 @@ STATES: LiteralString = """
     from pgbaton.jobs as j where j.queue = %s order by j.id
 """
 DETAILS: LiteralString = """
-    select g.priority, g.singleton_key, g.expires_at - pgbaton._now(), g.dedup_id,
+    select g.priority, g.singleton_key, g.dedup_id,
+        nullif(g.expires_at, '2000-01-01 00:00Z') - pgbaton._now(),
         nullif(g.run_at, 'infinity') - pgbaton._now(),
         array(select d.waits_for from pgbaton.job_dependencies(i.id) as d where d.job_id = i.id)
     from unnest(%s::bigint[]) as i (id), pgbaton.get_job(i.id) as g
@@ -115,6 +116,8 @@ def random_jobs(
             job["priority"] = 150
         job |= rng.choice([*[{}] * 5, {"delay": 0}, {"delay": 2}, {"delay": 30}])
         job |= rng.choice([*[{}] * 9, {"expires_in": 4}])
+        if not {"delay", "expires_in"} & {*job} and not replaces and rng.random() < 0.1:
+            job["expires_at"] = "2000-01-01"
         if replaces and (n == 0 or rng.random() < 0.7):
             job["on_duplicate"] = "replace"
             if policy in POLICIES[:3] or rng.random() < 0.7:

@@ -1,5 +1,7 @@
--- Adds validated jobs to a standard, fifo or singleton queue, and returns their ids in input order. lane_id and run_at
--- apply to rows without an entry in lane_ids or run_ats. job_ids: ascending ids for them, if the caller has drawn any.
+-- Adds validated jobs, and returns their ids in input order. Under the policies short, stately and exclusive, their
+-- keys must be distinct and free. lane_id and run_at apply to rows without an entry in lane_ids or run_ats.
+-- job_ids: ascending ids for them, if the caller has drawn any. In a standard queue each then gets a span of its own,
+-- for the reason in _separate_jobs. Raises 22023 or 40001.
 create or replace function pgbaton._add_batch(
     queue pgbaton.queue,
     lane_id integer,
@@ -58,17 +60,33 @@ begin
             end if;
         end if;
     end if;
+    if v_is_standard and job_ids is not null then
+        perform pgbaton._insert_plain_spans(queue, lane_id, run_at, v_ids, v_ids, v_day, v_keys, lane_ids, run_ats);
+        return v_ids;
+    end if;
     v_spans := pgbaton._group_into_spans(v_ids, v_keys, lane_ids, run_ats, is_alone => v_is_standard);
     if v_is_standard then
         perform pgbaton._insert_plain_spans(
             queue, lane_id, run_at, v_spans.los, v_spans.his, v_day, v_spans.span_keys, v_spans.span_lane_ids,
             v_spans.span_run_ats
         );
-    else
+    elsif queue.policy in ('fifo', 'singleton') then
         perform pgbaton._insert_keyed_spans(
             queue, lane_id, run_at, v_spans.los, v_spans.his, v_day, v_spans.span_keys, v_spans.span_lane_ids,
             v_spans.span_run_ats, v_has_baton_locks
         );
+    else
+        begin
+            perform pgbaton._insert_keyed_spans(
+                queue, lane_id, run_at, v_spans.los, v_spans.his, v_day, v_spans.span_keys, v_spans.span_lane_ids,
+                v_spans.span_run_ats, v_has_baton_locks
+            );
+        exception when unique_violation then  -- the snapshot was too old to see the other job of a key
+            raise exception using
+                errcode = 'serialization_failure',
+                message = format('a key of queue "%s" was taken by a concurrent transaction', queue.name),
+                hint = 'Run the transaction again.';
+        end;
     end if;
     return v_ids;
 end;

@@ -1,5 +1,5 @@
--- Inserts the spans of jobs that are already in pgbaton.job, for a fifo or singleton queue, and wakes idle workers. The
--- first job of an idle key gets the baton and a span of its own.
+-- Inserts the spans of jobs that are already in pgbaton.job, for a queue that is not standard, and wakes idle workers.
+-- If the policy has batons, the first job of an idle key gets it and a span of its own.
 -- The arrays come from _group_into_spans and are in id order. The caller has locked the keys; has_baton_locks is the
 -- result of _lock_keys.
 create or replace function pgbaton._insert_keyed_spans(
@@ -21,6 +21,7 @@ declare
     v_now constant timestamptz := pgbaton._now();
     v_sleepers_from constant bigint := pgbaton._floor_for_waking();
     v_is_fifo constant boolean := queue.policy = 'fifo';
+    v_has_batons constant boolean := queue.policy not in ('short', 'exclusive');
     v_keys text[];  -- distinct; those with a job that can take the baton
     v_firsts integer[];  -- for each key, its first span that can take the baton
     v_free_keys text[];
@@ -57,7 +58,7 @@ begin
         ) as u
         group by 1
     ) as k
-    where k.first is not null;
+    where k.first is not null and v_has_batons;
     v_free_keys := pgbaton._free_keys(
         queue.id, coalesce(v_keys, '{}'), has_baton_locks, pgbaton._may_rejoin_keys(queue.policy, queue.is_reordered)
     );
@@ -91,16 +92,23 @@ begin
         held_key, policy
     )
     select
-        i.lo, i.hi, case when i.is_head then nextval('pgbaton.position_seq') else i.key_position + (i.hi - i.lo) end,
-        i.key_position, i.run_at, _insert_keyed_spans.day, queue.id, coalesce(i.lane_id, _insert_keyed_spans.lane_id),
+        i.lo, i.hi,
         case
-            when i.is_head or not (v_is_fifo or coalesce(i.run_at <= v_now, true))
+            when i.is_head or not v_has_batons then nextval('pgbaton.position_seq') else i.key_position + (i.hi - i.lo)
+        end,
+        case when v_has_batons then i.key_position end, i.run_at, _insert_keyed_spans.day, queue.id,
+        coalesce(i.lane_id, _insert_keyed_spans.lane_id),
+        case
+            when i.is_head or not (v_is_fifo or v_has_batons and coalesce(i.run_at <= v_now, true))
                 then 'pending'::pgbaton.job_state
             else 'waiting'
         end,
-        case when i.is_head then pgbaton._slot(nullif(queue.policy, 'fifo'), 'pending', null, 0, i.key, i.lo) end,
-        i.is_head and (i.run_at is null or i.run_at <= v_now), i.key, case when i.is_head then i.key end,
-        nullif(queue.policy, 'fifo')
+        -- A new job's slot does not depend on whether it is pending or waiting, unless it has the baton.
+        case when i.is_head or not v_is_fifo then
+            pgbaton._slot(nullif(queue.policy, 'fifo'), 'pending', null, 0, case when i.is_head then i.key end, i.lo)
+        end,
+        (i.is_head or not v_has_batons) and (i.run_at is null or i.run_at <= v_now), i.key,
+        case when i.is_head then i.key end, nullif(queue.policy, 'fifo')
     from (
         select
             s.lo, s.hi, v_block_positions[(s.lo - 1) / 64 - v_first_block + 1] + (s.lo - 1) % 64 as key_position,
@@ -124,13 +132,14 @@ begin
         cross join lateral (
             select nullif(greatest(coalesce(s.run_at, _insert_keyed_spans.run_at), v_now), v_now) as due_at
         ) as t
-        where s.is_head or not v_is_fifo and t.due_at is not null  -- the others wait for their keys
+        where s.is_head or not v_has_batons or not v_is_fifo and t.due_at is not null  -- the others wait for their keys
         group by t.due_at is null
         order by t.due_at is null desc;
     end if;
     -- The sleepers that it saw may not take all of its jobs.
     perform
         cardinality(v_free_keys) > 0 and pgbaton._note_silent_producer(queue.id, v_now, false),
-        cardinality(v_free_keys) < cardinality(v_keys) and pgbaton._note_silent_producer(queue.id, v_now, true);
+        cardinality(v_free_keys) < coalesce(cardinality(v_keys), 0)
+            and pgbaton._note_silent_producer(queue.id, v_now, true);
 end;
 $$;

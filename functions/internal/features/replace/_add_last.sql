@@ -30,7 +30,7 @@ begin
             end if;
             v_run_at := 'infinity';
         end if;
-        if cardinality(v_ids) = 1 or queue.policy in ('short', 'stately', 'exclusive') then
+        if cardinality(v_ids) = 1 then
             perform pgbaton._add_job(
                 job_ids[v_no], queue, v_request.lane_id, v_run_at, v_request.payload, v_request.singleton_key,
                 v_request.options, v_expires_at
@@ -44,12 +44,10 @@ begin
     if v_requests is not null then
         perform pgbaton._add_batch(
             queue, null, null, array_agg(r.payload), array_agg(r.singleton_key), array_agg(r.lane_id),
-            array_agg(r.due_at), array_agg(r.options), v_expires_ats, v_ids
+            array_agg(r.due_at), array_agg(r.options),
+            case when array_remove(v_expires_ats, null) <> '{}' then v_expires_ats end, v_ids
         )
         from unnest(v_requests) as r;
-        if queue.policy = 'standard' then
-            perform pgbaton._separate_jobs(v_ids);
-        end if;
     end if;
     if v_waits is not null then
         perform pgbaton._insert_waits(queue.id, v_waiting_ids, v_waits);

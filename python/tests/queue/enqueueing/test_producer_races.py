@@ -170,16 +170,26 @@ def test_an_enqueue_joins_the_transaction_of_its_caller(
 
 @pytest.mark.parametrize("policy", ["short", "stately", "exclusive"])
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
+@pytest.mark.parametrize(
+    "call",
+    [
+        "select pgbaton.enqueue_job('q', singleton_key => 'k')",
+        "select pgbaton.enqueue_batch('q', '{1,2}', '{j,k}')",
+    ],
+    ids=["one", "batch"],
+)
 def test_an_older_snapshot_that_missed_a_queued_job_is_40001(
-    open_session: Open, db: Session, policy: str, isolation: str
+    open_session: Open, db: Session, policy: str, isolation: str, call
 ) -> None:
     db.rows("select pgbaton.create_queue('q', %s)", policy)
+    db.enqueue("q", "k")
+    db.complete(db.claim("q"))  # the key's lock is older than the snapshot
     late = open_session()
     late.begin_with_snapshot(isolation)
     db.enqueue("q", "k")
-    assert late.refusal("select pgbaton.enqueue_job('q', singleton_key => 'k')") == "40001"
+    assert late.refusal(call) == "40001"
     late.rollback()
-    assert late.refusal("select pgbaton.enqueue_job('q', singleton_key => 'k')") == "PB006"
+    assert late.refusal(call) == "PB006"
     assert len(db.claim("q")) == 1
 
 
