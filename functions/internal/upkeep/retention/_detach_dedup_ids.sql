@@ -15,8 +15,11 @@ begin
         array_agg(pgbaton._tenant_of(l.tags)) as tenants,
         array_agg(d.address) filter (where case
             when p.id is not null then false
-            when exists (select from pgbaton.job_history as h where pgbaton._covers(h.lo, h.hi, d.job_id) offset 0)
-                then pgbaton._frees_dedup_id(d.job_id)
+            when (
+                select true from pgbaton.job_history as h where pgbaton._covers(h.lo, h.hi, d.job_id)
+                order by h.lo desc
+                limit 1
+            ) then pgbaton._frees_dedup_id(d.job_id)
             else true
         end) as free_addresses
     into v_ids
