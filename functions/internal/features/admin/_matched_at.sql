@@ -18,8 +18,12 @@ begin
             select
                 s.queue_id, s.claimed_at, pgbaton._attempt_ended_at(s.state, s.claimed_at, s.changed_at) as changed_at,
                 s.worker_id, s.extra_attempts, s.held_key, s.position, false as is_given_up, s.attempt
-            from pgbaton.span as s
-            where pgbaton._covers(s.lo, s.hi, i.id)
+            from (
+                -- Most jobs here have a span of their own, which saves passing those of the 63 jobs before.
+                select n.* from only pgbaton.span as n where n.lo = i.id
+                union all
+                select n.* from pgbaton.span as n where pgbaton._covers(n.lo, n.hi, i.id)
+            ) as s
             union all
             select
                 h.queue_id, h.claimed_at, h.finished_at, h.worker_id, h.extra_attempts, null, null,
