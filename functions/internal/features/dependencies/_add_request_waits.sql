@@ -32,7 +32,7 @@ begin
             end if;
             v_parent_ids := array_append(v_parent_ids, (outcomes[v_parent]).job_id);
         end loop;
-        if v_request.after_ordinals is not null then
+        if cardinality(v_parent_ids) > 1 and v_request.after_ordinals is not null then
             v_parent_ids := pgbaton._check_after(v_parent_ids, v_request.on_failed);  -- drops repeated ids
         end if;
         v_ordinals := array_append(v_ordinals, v_ordinal);

@@ -62,7 +62,9 @@ begin
     -- A job of this call cannot have finished, unless a later one of its key made it expire.
     where p.parent_id is not null and (
         p.parent_id not in (select unnest(v_new_ids))
-        or (select j.expires_at from pgbaton.job as j where j.id = p.parent_id) is not null
+        or (select q.policy from pgbaton.queue as q where q.id = _insert_waits.queue_id)
+            in ('short', 'stately', 'exclusive')
+        and (select j.expires_at from pgbaton.job as j where j.id = p.parent_id) is not null
     );
     if v_parent_ids is not null then
         -- A parent may have finished already, or be finishing in a transaction that cannot see these rows.

@@ -14,7 +14,7 @@ declare
     v_keys text[];
     v_dedup_ids text[];
     v_on_duplicates text[];
-    v_reserved integer;
+    v_are_new boolean;  -- no dedup id existed, and none is repeated
     v_has_parents boolean := false;
     v_request pgbaton.enqueue_request;
     v_round pgbaton.enqueue_request[];
@@ -31,17 +31,15 @@ begin
         v_on_duplicates := array_append(v_on_duplicates, v_request.on_duplicate);
         v_has_parents := v_has_parents or v_request.after is not null;
     end loop;
-    v_reserved := cardinality(pgbaton._reserve_dedup_ids(queue.id, v_dedup_ids, v_on_duplicates));
-    perform pgbaton._lock_replaceable(
-        queue, v_keys, case when v_reserved < cardinality(array_remove(v_dedup_ids, null)) then v_dedup_ids end,
-        v_on_duplicates
-    );
+    v_are_new := cardinality(pgbaton._reserve_dedup_ids(queue.id, v_dedup_ids, v_on_duplicates))
+        = cardinality(array_remove(v_dedup_ids, null));
+    perform pgbaton._lock_replaceable(queue, v_keys, case when not v_are_new then v_dedup_ids end, v_on_duplicates);
     while cardinality(v_outcomes) < cardinality(requests) loop
         v_round := null;
         v_round_ids := null;
         -- Not a slice, which would copy the whole array.
         for v_no in cardinality(v_outcomes) + 1 .. least(cardinality(v_outcomes) + v_size, cardinality(requests)) loop
-            exit when v_dedup_ids[v_no] = any (v_round_ids);
+            exit when not v_are_new and v_dedup_ids[v_no] = any (v_round_ids);
             v_round_ids := array_append(v_round_ids, v_dedup_ids[v_no]);
             v_round := array_append(v_round, requests[v_no]);
             v_expires_ats[cardinality(v_round)] := expires_ats[v_no];
