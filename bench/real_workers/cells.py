@@ -49,6 +49,8 @@ GRAPHILE_TUNED = {
     "completeJobBatchDelay": 0,
     "failJobBatchDelay": 0,
 }
+# Our choice: when a fetch finds all keys locked, it otherwise waits for two seconds.
+GRAPHILE_POLLING = GRAPHILE_TUNED | {"pollInterval": 10}
 DBOS_TUNED = {"polling_interval_sec": 0.1}
 
 PLAIN_CELL = Cell("plain/pgbaton", "pgbaton", PLAIN)
@@ -73,6 +75,7 @@ TABLES = {
     "2,000 random keys in order, five job types, results, and 1% fail once": [
         *ordered_workers("realistic", REALISTIC, DRAIN),
         Cell("realistic/pgbaton-tuned", "pgbaton", REALISTIC, PGBATON_TUNED, seconds=DRAIN),
+        Cell("realistic/graphile-polling", "graphile", REALISTIC, GRAPHILE_POLLING, seconds=DRAIN),
     ],
     "No keys, a handler that does nothing": [
         PLAIN_CELL,
