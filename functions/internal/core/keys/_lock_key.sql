@@ -11,7 +11,9 @@ begin
         -- The upsert locks an existing row without updating it.
         insert into pgbaton.key_lock (queue_id, singleton_key) values (queue_id, singleton_key)
         on conflict on constraint key_lock_pkey do update set queue_id = excluded.queue_id where false;
-        v_is_new := case when pgbaton._await_unseen_key(queue_id, singleton_key) then found end;
+        v_is_new := case when pgbaton._await_unseen_key(queue_id, singleton_key) then
+            found and pgbaton._key_order(singleton_key) is not null  -- refuses bytes that a batch could not order
+        end;
         if v_is_new then
             insert into pgbaton.baton_lock (queue_id, singleton_key, expires_at)
             values (queue_id, singleton_key, pgbaton._now() + interval '1 hour');
