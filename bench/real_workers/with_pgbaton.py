@@ -112,7 +112,7 @@ def create_queue(client: Client, backlog: Backlog) -> None:
 
 
 def mixed_jobs(backlog: Backlog) -> list[NewJob]:
-    """With tenants, keys in turn each belong to one tenant if their number is a multiple."""
+    """Tenants take turns like the keys, so a key has one tenant if the counts divide evenly."""
     jobs = zip(backlog.keys_of_jobs(), backlog.types_of_jobs(), strict=True)
     return [
         {
