@@ -17,10 +17,11 @@ create or replace function pgbaton._pick_spans(
 language plpgsql volatile
 as $$
 declare
+    v_spans refcursor := spans;  -- pgspot cannot parse a fetch from a parameter
     v_lo bigint;
     v_hi bigint;
     v_position bigint;
-    v_state pgbaton.job_state;
+    v_state pgbaton.span.state%type;
     v_queue_id integer;
     v_lane_id integer;
     v_held_key text;
@@ -39,7 +40,7 @@ declare
     v_throttled_until timestamptz;
 begin
     while missing > 0 and v_stops is not true loop
-        fetch spans
+        fetch v_spans
         into v_lo, v_hi, v_position, v_state, v_queue_id, v_lane_id, v_held_key, v_is_plain, v_marks, v_is_edge;
         exit when not found;
         if first_position is null or v_is_edge or v_state = 'unknown_retry' then
@@ -121,7 +122,7 @@ begin
             last_ids := array_append(last_ids, v_lo + v_allowed - 1);
         end if;
     end loop;
-    close spans;
+    close v_spans;
     until := coalesce(v_position, until);
     if v_throttled_lanes is not null then
         perform pgbaton._wake_lanes(v_throttled_lanes, v_throttled_until);
