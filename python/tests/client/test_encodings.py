@@ -148,5 +148,7 @@ def test_a_key_that_is_not_valid_utf_8(client: Client, database: tuple[str, str]
                 conn.execute(call)
             assert client.queue_stats(WORDS)[0].total == 0
             client.enqueue_job(WORDS, singleton_key="k")  # later jobs take a shorter way
-            with pytest.raises(pg.CharacterNotInRepertoire):
-                conn.execute(call)
+            for level in (b"read committed", b"repeatable read"):
+                conn.execute(b"set default_transaction_isolation = '" + level + b"'")
+                with pytest.raises(pg.CharacterNotInRepertoire):
+                    conn.execute(call)

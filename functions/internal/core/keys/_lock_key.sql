@@ -42,6 +42,7 @@ begin
                 and (v_is_new or pgbaton._take_idle_keys(queue_id, array[singleton_key]) <> '{}');
         end if;
     else
+        perform pgbaton._key_order(singleton_key);  -- refuses the same bytes
         perform pgbaton._lock_unseen_key(queue_id, singleton_key);
     end if;
     -- Either the baton lock is unavailable or our snapshot may be stale, so the key's state is unknown. The job waits,
