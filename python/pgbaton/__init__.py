@@ -4,6 +4,7 @@
 from pgbaton._runtime.system import startup as _startup
 
 _startup.guard_stop_signals()  # before the slow imports
+_startup.postpone_garbage_collection()
 
 from pgbaton._util import log_filter as _log_filter
 lazy import pgbaton.install  # noqa: F401 (so that `import pgbaton` is enough)

@@ -1,5 +1,6 @@
-"""A program loads only the parts of the package that it uses."""
+"""A program starts quickly: it loads only the parts of the package that it uses."""
 
+import os
 import subprocess
 import sys
 
@@ -56,3 +57,33 @@ def test_a_file_beside_the_worker_hides_no_module_that_the_command_needs(
     )
     program = "from pgbaton.cli import app; app()"
     python(program, "worker", "run", "shop:worker", "--burst", "--dsn", dsn, cwd=tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "is_default"),
+    [
+        (["-m", "pgbaton.cli", "stats"], False),
+        (["-m", "pgbaton.cli", "worker", "run", "shop:worker", "--burst"], True),
+        (["shop.py"], True),
+    ],
+    ids=["a short command", "a worker", "a user's program"],
+)
+def test_only_a_short_command_postpones_garbage_collection(
+    arguments, is_default, client, dsn, tmp_path
+):
+    (tmp_path / "sitecustomize.py").write_text(
+        "import atexit, gc; first = gc.get_threshold()\n"
+        "atexit.register(lambda: print(gc.get_threshold() == first))"
+    )
+    (tmp_path / "shop.py").write_text(
+        "import pgbaton; worker = pgbaton.Worker(); worker.handler('mail')(lambda job: None)"
+    )
+    done = subprocess.run(
+        [sys.executable, *arguments],
+        capture_output=True,
+        text=True,
+        cwd=tmp_path,
+        env=os.environ | {"PYTHONPATH": str(tmp_path), "PGBATON_DSN": dsn},
+    )
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.split()[-1] == str(is_default)

@@ -7,6 +7,7 @@ that it has no handler for. An entry point runs only after those imports, which 
 from __future__ import annotations
 
 import atexit
+import gc
 import os
 import signal
 import sys
@@ -73,6 +74,16 @@ def _is_service(program: str, words: list[str]) -> bool:
 
 def _is_ours(program: str) -> bool:
     return Path(program).name in ("pgbaton", "pgbaton.exe", "pgbaton.cli")
+
+
+def postpone_garbage_collection() -> None:
+    """Changes nothing unless this process is a command of ours that ends by itself.
+
+    Such a command mostly imports modules. That leaves little garbage, but many objects to search.
+    """
+    if _is_ours(_command()[0]) and not is_service():
+        gc.set_threshold(200_000)
+        atexit.register(gc.freeze)
 
 
 def _reap(pid: int) -> None:
