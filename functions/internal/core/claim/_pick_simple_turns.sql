@@ -146,7 +146,7 @@ begin
         end if;
     end loop;
     if cardinality(v_keys) > 1 then
-        has_repeated_key := cardinality(v_keys) > (select count(distinct k.key) from unnest(v_keys) as k (key));
+        has_repeated_key := cardinality(v_keys) > cardinality(array(select distinct unnest(v_keys)));
     end if;
 end;
 $$;
