@@ -80,6 +80,7 @@ TABLES = {
     "No keys, a handler that does nothing": [
         PLAIN_CELL,
         Cell("plain/pgbaton-singly", "pgbaton", PLAIN._replace(singly=True)),
+        Cell("plain/pgbaton-failures", "pgbaton", PLAIN._replace(fail_every=101), seconds=DRAIN),
         Cell("plain/pgbaton-thread", "pgbaton", PLAIN, handler="thread", seconds=SHORT),
         Cell("plain/pgbaton-task", "pgbaton", PLAIN, handler="task", seconds=SHORT),
         Cell("plain/pgbaton-not-ahead", "pgbaton", PLAIN, NOT_AHEAD, seconds=SHORT),

@@ -121,6 +121,7 @@ LISTS = {
         "report_and_claim results": REPORT % "'result', id",
         "report_and_claim failures": REPORT % "'outcome', 'failed', 'error_message', 'no'",
         "report_and_claim completed_ids": "report_and_claim('[]', 'w', jsonb_build_array(jsonb_build_object('queue', <queue>)), batch_size => <size>, completed_ids => <ids>, completed_tokens => array_fill(<token>::bigint, array[<size>]))",
+        "report_and_claim parts of spans": "report_and_claim(completed_ids => array(select id from unnest(<ids>) as id where id % 4 <> 0), completed_tokens => array(select <token>::bigint from unnest(<ids>) as id where id % 4 <> 0))",
     },
     "failed": {
         "retry_jobs": "retry_jobs(<queue>)",

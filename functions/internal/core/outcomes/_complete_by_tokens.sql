@@ -13,6 +13,7 @@ declare
     v_tokens bigint[] := lease_tokens;
     v_results jsonb[] := results;
     v_spans pgbaton.span[];
+    v_is_partial boolean;
     v_done pgbaton.span[];
     v_left bigint[] := job_ids;
 begin
@@ -47,14 +48,21 @@ begin
         and pgbaton._allowed_queues('work') is null
     then
         begin
-            -- Spans whose jobs are all named with the right token, locked in the order of the primary key.
+            -- Spans whose first job is named, and no job with another token, locked in the order of the primary key.
             with removed as (
                 delete from pgbaton.leased_span as s
-                where s.lo = any (v_ids) and v_ids[width_bucket(s.lo, v_ids) + (s.hi - s.lo)] = s.hi
+                where s.lo = any (v_ids)
                     and s.lease_token = all (v_tokens[width_bucket(s.lo, v_ids) : width_bucket(s.hi, v_ids)])
                 returning s.*
             )
-            select array_agg(r::pgbaton.span) into v_spans from removed as r;
+            select
+                array_agg(r::pgbaton.span),
+                bool_or(v_ids[width_bucket(r.lo, v_ids) + (r.hi - r.lo)] is distinct from r.hi)
+            into v_spans, v_is_partial
+            from removed as r;
+            if v_is_partial then
+                v_spans := pgbaton._take_from_spans(v_spans, v_ids);
+            end if;
             v_done := coalesce(v_spans, pgbaton._complete_fifo(v_ids, v_tokens, v_results));
             if v_done is not null then
                 v_left := case

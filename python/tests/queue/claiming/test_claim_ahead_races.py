@@ -150,3 +150,25 @@ def test_completions_hold_no_later_job_while_they_wait_for_an_earlier_one(db, op
     operator.commit()
     assert reporting.refusal() is None
     assert db.rows("select state::text from pgbaton.jobs") == [("completed",), ("completed",)]
+
+
+@pytest.mark.parametrize("ending", ["commit", "rollback"])
+@pytest.mark.parametrize("second", [[0, 1], [1, 3], [0, 4]])
+def test_completions_of_parts_of_one_batch_each_count_once(db, open_session, ending, second):
+    db.rows("select pgbaton.create_queue('plain')")
+    ids = db.enqueue_batch("plain", 5)
+    held = dict(db.rows(CLAIM, 5, 0))
+
+    def part(places):
+        return [ids[n] for n in places], [held[ids[n]] for n in places]
+
+    other = open_session()
+    other.begin()
+    assert other.one(COMPLETE, *part([0, 2])) == 0
+    reporting = db.start(COMPLETE, *part(second)).until_blocked(other)
+    other.end(ending)
+    first = {0, 2} if ending == "commit" else set()
+    assert reporting.one() == len(first & set(second))  # refused as already completed
+    assert db.rows("select state::text from pgbaton.jobs order by id") == [
+        ("completed" if n in first or n in second else "active",) for n in range(5)
+    ]
