@@ -585,6 +585,7 @@ SHORT = (
     "a tenant of many types, one of them without a worker",
     "claims of one from bulk spans",
     "one by one, under REPEATABLE READ",
+    "one hot key",
     "claimed after another write",
     "completed and claimed in one call",
     "mixed job types",
@@ -603,6 +604,7 @@ QUICK = (
     "claims of one from bulk spans",
     "completed and claimed in one call",
     "one by one, under REPEATABLE READ",
+    "one hot key",
 )
 
 SETUP = """

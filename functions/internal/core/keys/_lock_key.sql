@@ -26,15 +26,15 @@ begin
         end if;
         -- The next statement sees what was committed while we waited for the lock.
         if found and not may_rejoin then
-            -- The test of _busy_keys. Such a queue has no key_limit.
+            -- The test of _busy_keys, in its order: a busy key has many dead holders. Such a queue has no key_limit.
             return not exists (
-                select from pgbaton._key_holders(queue_id, singleton_key) as s
-                offset 0
-            ) and not exists (
                 select from only pgbaton.span as s
                 where s.queue_id = _lock_key.queue_id and s.singleton_key = _lock_key.singleton_key
                     and s.state = 'waiting'
                 order by s.queue_id desc, s.singleton_key desc, s.key_position desc
+                limit 1 offset 0
+            ) and not exists (
+                select from pgbaton._key_holders(queue_id, singleton_key) as s
                 offset 0
             );
         elsif found then
