@@ -66,14 +66,17 @@ ALSO = {
 
 # The queues of the calls that take many ids: how each is set up, and the options of its job n.
 KINDS = {
-    "standard": ("select pgbaton.create_queue(<queue>, max_attempts => 1)", "'priority', 100"),
+    "standard": (
+        "select pgbaton.create_queue(<queue>, max_attempts => 1), pgbaton.set_fifo_mode(<queue>, false)",
+        "'priority', 100",
+    ),
     "fifo": ("select pgbaton.create_fifo_queue(<queue>, max_attempts => 1)", "'singleton_key', n::text"),
     "limited": (
         "select pgbaton.create_queue(<queue>, 'stately', max_attempts => 1), pgbaton.set_queue_limits(<queue>, max_running => 1000)",
         "'singleton_key', n::text, 'dedup_id', gen_random_uuid()",
     ),
     "tenants": (
-        "select pgbaton.create_queue(<queue>, max_attempts => 1), pgbaton.set_tenant_mode(<queue>), pgbaton.set_tenant_limits(<queue>, max_running => 5)",
+        "select pgbaton.create_queue(<queue>, max_attempts => 1), pgbaton.set_fifo_mode(<queue>, false), pgbaton.set_tenant_mode(<queue>), pgbaton.set_tenant_limits(<queue>, max_running => 5)",
         "'tags', array['tenant:' || n]",
     ),
 }  # fmt: skip
