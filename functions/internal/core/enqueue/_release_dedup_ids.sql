@@ -5,8 +5,17 @@ returns void
 language plpgsql volatile
 as $$
 begin
-    -- "+ 0" avoids the index on job_id, where every past reservation has left a dead entry at 0.
+    -- An ordered range for each id: without statistics, the planner could read all ids of the queue. "+ 0" avoids the
+    -- index on job_id, where every past reservation has left a dead entry at 0.
     delete from pgbaton.dedup as d
-    where d.queue_id = _release_dedup_ids.queue_id and d.job_id + 0 = 0 and d.dedup_id = any (dedup_ids);
+    where d.ctid = any (array(
+        select r.ctid from unnest(dedup_ids) as u (id)
+        cross join lateral (
+            select n.ctid from pgbaton.dedup as n
+            where n.queue_id = _release_dedup_ids.queue_id and n.dedup_id between u.id and u.id and n.job_id + 0 = 0
+            order by n.dedup_id
+            limit 1
+        ) as r
+    ));
 end;
 $$;

@@ -42,9 +42,11 @@ begin
             end as delayed_until
         from unnest(requests) as r
         left join lateral (
+            -- An ordered range, so that the planner cannot read the queue's ids by the index on job_id.
             select n.job_id from pgbaton.dedup as n
-            where n.queue_id = queue.id and n.dedup_id = r.dedup_id and n.job_id <> 0
-            offset 0
+            where n.queue_id = queue.id and n.dedup_id between r.dedup_id and r.dedup_id and n.job_id <> 0
+            order by n.dedup_id
+            limit 1
         ) as d on true
         left join lateral pgbaton._queued_span(queue, r.singleton_key) as q on true
         left join lateral (

@@ -7,22 +7,25 @@ as $$
 declare
     v_cap constant integer := 1000;
     v_few constant integer := 500;
+    -- A sample could miss a small backlog in a large table altogether, so that is counted in full.
+    v_is_small constant boolean := not exists (
+        select from only pgbaton.span as n where n.queue_id = _busiest_keys.queue_id and n.state = 'waiting'
+        offset v_few - 1
+    );
 begin
     return query
-    with few as materialized (
-        -- A sample could miss a small backlog in a large table altogether, so that is counted in full.
-        select n.singleton_key, n.hi - n.lo + 1 as jobs from only pgbaton.span as n
-        where n.queue_id = _busiest_keys.queue_id and n.state = 'waiting'
-        limit v_few
-    ), candidates as (
-        select s.singleton_key, sum(s.jobs)::bigint as jobs
-        from (
-            select f.* from few as f where (select count(*) from few) < v_few
-            union all
-            select n.singleton_key, n.jobs from pgbaton._sampled_spans() as n
-            where (select count(*) from few) = v_few and n.queue_id = _busiest_keys.queue_id and n.state = 'waiting'
-        ) as s
-        group by s.singleton_key
+    with candidates as (
+        select n.singleton_key, sum(n.hi - n.lo + 1)::bigint as jobs from only pgbaton.span as n
+        where v_is_small and n.queue_id = _busiest_keys.queue_id and n.state = 'waiting'
+        group by n.singleton_key
+        union all
+        (
+            select n.singleton_key, sum(n.jobs)::bigint from pgbaton._sampled_spans() as n
+            where not v_is_small and n.queue_id = _busiest_keys.queue_id and n.state = 'waiting'
+            group by n.singleton_key
+            order by 2 desc, 1
+            limit 2 * max_rows
+        )
         order by 2 desc, 1
         limit 2 * max_rows
     )
