@@ -38,7 +38,8 @@ begin
     if v_old_lanes is null then
         return 0;
     end if;
-    perform pgbaton._change_lanes(v_spans, v_old_lanes, v_new_lanes);
+    -- Slices, since an array that was built in a loop is packed again for each search.
+    perform pgbaton._change_lanes(v_spans, v_old_lanes[:], v_new_lanes[:]);
     return pgbaton._count_jobs(v_spans);
 end;
 $$;
