@@ -8,7 +8,7 @@ import psycopg
 
 # What tests provoke on purpose: pgbaton's own refusals, and lock timeouts.
 REFUSAL = re.compile(r"PB(?!000)\d{3}|55P03")
-FAILED_STEP = re.compile(r"pgbaton: maintenance step .* failed: (\w{5})")
+FAILED_STEP = re.compile(r"pgbaton: maintenance task .* failed: (\w{5})")
 
 
 class NoCatchError(Exception):
