@@ -19,6 +19,7 @@ pytestmark = pytest.mark.timeout(300)
 # The calls share their jobs, so they may be refused, or run into each other.
 REFUSALS = re.compile("PB...|22...|40001|40P01|55000|55P03")
 WAITING = "select count(*) from pg_locks where locktype = 'relation' and not granted"
+VIEWS = "select 'pgbaton.' || viewname from pg_views where schemaname = 'pgbaton'"
 
 
 def failures_of(statements, dsn, change):
@@ -38,7 +39,9 @@ def failures_of(statements, dsn, change):
         def running():
             return {name: future for name, future in started.items() if not future.done()}
 
-        upgrader.execute(f"lock table {', '.join(tables(upgrader))}")
+        # The views too, as the upgrade does: a call that held one would deadlock with it.
+        views = [name for (name,) in upgrader.execute(VIEWS)]
+        upgrader.execute(f"lock table {', '.join([*tables(upgrader), *views])}")
         started = {name: threads.submit(call, statement) for name, statement in statements.items()}
         wait_until(
             lambda: upgrader.execute(WAITING).fetchone()[0] == len(running()), "the calls to wait"
